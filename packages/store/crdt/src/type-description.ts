@@ -74,7 +74,7 @@ export interface DotRenamer {
 export interface Writer extends StepContext {
   readonly dot: Dot;
   readonly limits: ValueLimits;
-  /** Present for a consistent write, whose `dot.replica` is then the ID of the region's log. */
+  /** Present for a consistent write, whose `dot.replica` is then the writer ID of the region's log. */
   readonly home?: WriterRegion;
 }
 
@@ -89,6 +89,10 @@ export interface StepContext {
 /** The region that makes a consistent write, and its view of the other regions' logs. */
 export interface WriterRegion {
   readonly region: string;
+  /** True for the writer IDs that the region has used before its current one, and whose accounts it continues. Defaults to false. */
+  isOwn?(writer: ReplicaId): boolean;
+  /** True while the region's accounts may be outdated, so that it neither takes nor gives. Defaults to false. */
+  withholdsShares?(): boolean;
   /** True if no more writes are expected from the log, because it has ended or its region was evicted. */
   isGone(log: ReplicaId): boolean;
   /** True if the log is gone only because its region was evicted, so that the region may rejoin. Defaults to false. */

@@ -74,6 +74,8 @@ export class RaftCore {
    * only once that vote is durable.
    */
   votes: Map<NodeId, boolean> | null = null;
+  /** The nodes whose votes elected this node when it last became leader. */
+  electors: readonly NodeId[] = [];
   /** How many slow disk writes in a row have completed since this node last changed its term or vote. */
   slowElectionWrites = 0;
 

@@ -156,6 +156,7 @@ function becomeLeader(core: RaftCore): void {
   core.heartbeatElapsed = 0;
   core.uncommittedBytes = 0;
   core.preVotes.clear();
+  core.electors = [...(core.votes ?? [])].flatMap(([id, granted]) => (granted ? [id] : []));
   core.votes = null;
   for (const id of membersOf(core.config)) {
     if (id !== core.id) core.peers.set(id, newProgress(core, id));

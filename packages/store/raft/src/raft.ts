@@ -132,6 +132,11 @@ export class Raft {
     return leader !== null && log.termAt(log.commit) === term;
   }
 
+  /** The nodes whose votes elected this node when it last became leader. */
+  get electors(): readonly NodeId[] {
+    return this.#core.electors;
+  }
+
   get lastPosition(): LogPosition {
     const { log } = this.#core;
     return { index: log.lastIndex, term: log.lastTerm };

@@ -171,6 +171,7 @@ export class NodeCore {
     for (const replica of this.#replicas) replica.replay();
     this.#upgrade.onOpened();
     this.#historyGuard.markConflictingReplicas();
+    this.#host.regionState.doubts.start();
     this.#restoreWait.start();
     // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
     // other nodes.
@@ -399,6 +400,8 @@ export class NodeCore {
         return this.#issuedDots.onRequest(from, message.writer);
       case 'lastDots':
         return this.#issuedDots.onResponse(from, message.sequences);
+      case 'doubts':
+        return this.#host.regionState.doubts.receive(from, message);
       case 'slowDisk':
         return this.#nodeContext.disks.recordSlowPeer(from, message.syncMs);
       case 'outOfService':
@@ -483,6 +486,7 @@ export class NodeCore {
     this.#nodeContext.connected.add(node);
     this.#nodeContext.versions.peerUp(node, releaseOf(features));
     this.#historyGuard.peerUp(node);
+    this.#host.regionState.doubts.peerUp(node);
     this.#restoreWait.peerUp(node);
     this.#upgrade.sendLineage(node);
     this.#nodeContext.send(node, { kind: 'peerState', storageFull: this.#nodeContext.storageFull });
@@ -507,6 +511,7 @@ export class NodeCore {
     if (!this.#nodeContext.connected.delete(node)) return;
     this.#nodeContext.outOfService.record(node, []);
     this.#historyGuard.forget(node);
+    this.#host.regionState.doubts.peerDown(node);
     this.#nodeContext.versions.peerDown(node);
     this.#nodeContext.roundTrips.peerDown(node);
     this.#nodeContext.disks.peerDown(node);
@@ -656,6 +661,8 @@ export class NodeCore {
     this.#host.regionState.hashes.tick();
     this.#historyGuard.tick();
     this.#restoreWait.tick();
+    this.#host.regionState.doubts.tick();
+    this.#issuedDots.tick();
     schedule.ticks++;
     for (let id = 0; id < this.#replicas.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#replicas[id] as Replica).tick();

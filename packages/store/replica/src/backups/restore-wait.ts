@@ -1,15 +1,18 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { isVoter, logIndex, membersOf, term, type LogPosition } from '@skerry/raft';
 import type { HistoryNotice, PartitionCopy } from '../messages/history-notices.ts';
+import type { DiskDoubts } from '../group/integrity/disk-doubts.ts';
 import type { Replica } from '../replica.ts';
 import type { NodeContext } from '../node/node-context.ts';
 
 const repeatEveryMs = 200;
+/** A majority of copies waits this long for the other voters, which may be lost for good. */
+const copiesWaitMs = 60_000;
 const emptyLog: LogPosition = { index: logIndex(0), term: term(0) };
 
 /**
- * Makes nodes that start with `--restored` elect the newest copy of each partition. Copies are never of the same moment, so
- * a majority of older ones could otherwise elect a leader that lacks committed entries.
+ * Makes nodes that start with `--restored`, or whose data directory is a copy, elect the newest copy of each partition. Copies are
+ * never of the same moment, so a majority of older ones could otherwise elect a leader that lacks committed entries.
  *
  * The nodes pass on which of them have been compared, and the newest copies among those. A node neither campaigns nor votes
  * until that includes every voter of the newest copy, whose member list is the latest one. It then supports only that log.
@@ -23,6 +26,8 @@ export class RestoreWait {
   /** The partitions that have got a leader, with the commit index at that time. */
   readonly #electedAt: Map<PartitionId, number> = new Map();
   #reportedMs = 0;
+  /** When this node started from a copy without `--restored`. Null if it did not, or no longer waits. */
+  #copySinceMs: number | null = null;
 
   constructor(nodeContext: NodeContext, replicas: readonly Replica[]) {
     this.#nodeContext = nodeContext;
@@ -32,17 +37,26 @@ export class RestoreWait {
 
   /** Call it once the partitions have replayed their logs. */
   start(): void {
-    const { restored, options } = this.#nodeContext;
+    const { restored, options, now } = this.#nodeContext;
     const isAlone = ({ config }: Replica): boolean =>
       [...config.voters, ...config.votersOutgoing].every((voter) => voter === options.node);
     if (options.isSoleVoter === true) restored.endWait();
     else if (options.restoredAs !== undefined && !this.#memberReplicas().every(isAlone)) restored.beginWait();
+    if (this.#doubts.isCopy && !restored.isWaiting) this.#copySinceMs = now.monoMs;
     this.#review();
+  }
+
+  get #isWaiting(): boolean {
+    return this.#nodeContext.restored.isWaiting || this.#copySinceMs !== null;
+  }
+
+  get #doubts(): DiskDoubts {
+    return (this.#replicas[0] as Replica).regionState.doubts;
   }
 
   /** The nodes without which some partition elects no leader. */
   get awaitedNodes(): NodeId[] {
-    if (!this.#nodeContext.restored.isWaiting) return [];
+    if (!this.#isWaiting) return [];
     const awaited = this.#memberReplicas().flatMap((replica) => {
       if (this.#electedAt.has(replica.id) || replica.leader !== null) return [];
       const missing = this.#missingVoters(replica);
@@ -55,11 +69,11 @@ export class RestoreWait {
   }
 
   peerUp(peer: NodeId): void {
-    if (this.#nodeContext.restored.isWaiting) this.#report(peer);
+    if (this.#isWaiting) this.#report(peer);
   }
 
   receive(from: NodeId, { isWaiting, compared, newest }: Extract<HistoryNotice, { kind: 'copies' }>): void {
-    if (this.#nodeContext.restored.isWaiting) {
+    if (this.#isWaiting) {
       for (const node of compared) this.#compared.add(node);
       for (const copy of newest) this.#offer(copy);
       this.#review();
@@ -71,30 +85,37 @@ export class RestoreWait {
 
   /** Call it before the partitions tick, so that one that a split has opened is restricted before it can campaign. */
   tick(): void {
-    const { restored, now, connected } = this.#nodeContext;
-    if (!restored.isWaiting) return;
+    const { now, connected } = this.#nodeContext;
     this.#review();
-    if (!restored.isWaiting || now.monoMs - this.#reportedMs < repeatEveryMs) return;
+    if (!this.#isWaiting || now.monoMs - this.#reportedMs < repeatEveryMs) return;
     this.#reportedMs = now.monoMs;
     for (const peer of connected) this.#report(peer);
   }
 
   #review(): void {
-    const { restored } = this.#nodeContext;
-    if (!restored.isWaiting) return;
+    if (!this.#isWaiting) return;
     this.#offerOwnCopies();
     for (const { id, raft } of this.#replicas)
       if (!this.#electedAt.has(id) && raft.isCurrent) this.#electedAt.set(id, raft.status().commit);
     // Entries that are not applied yet may split a partition, and the new one must wait too.
     const isDone = ({ id, state, split }: Replica): boolean =>
       state.applied >= (this.#electedAt.get(id) ?? Number.POSITIVE_INFINITY) && !split.isDue;
-    if (this.#memberReplicas().every(isDone)) restored.endWait();
+    if (this.#memberReplicas().every(isDone)) {
+      this.#nodeContext.restored.endWait();
+      this.#copySinceMs = null;
+    }
     for (const replica of this.#replicas) replica.driveRaft().setElectionFloor(this.#floorOf(replica));
   }
 
   #floorOf(replica: Replica): LogPosition | 'closed' | null {
-    if (!this.#nodeContext.restored.isWaiting || this.#electedAt.has(replica.id)) return null;
+    if (!this.#isWaiting || this.#electedAt.has(replica.id) || this.#hasGivenUp(replica)) return null;
     return this.#missingVoters(replica).length > 0 ? 'closed' : (this.#newest.get(replica.id) ?? emptyLog);
+  }
+
+  /** A minority of copies never gives up, because the missing voter may have the only copy of an acknowledged write. */
+  #hasGivenUp({ config: { voters } }: Replica): boolean {
+    if (this.#nodeContext.now.monoMs - (this.#copySinceMs ?? Infinity) < copiesWaitMs) return false;
+    return 2 * voters.filter((voter) => this.#doubts.hasCopy(voter)).length > voters.length;
   }
 
   #missingVoters({ id, config, hasState }: Replica): NodeId[] {
@@ -125,10 +146,9 @@ export class RestoreWait {
   }
 
   #report(peer: NodeId): void {
-    const { isWaiting } = this.#nodeContext.restored;
     this.#nodeContext.send(peer, {
       kind: 'copies',
-      isWaiting,
+      isWaiting: this.#isWaiting,
       compared: [...this.#compared],
       newest: [...this.#newest.values()],
     });

@@ -3,6 +3,7 @@ import type { StateHeader } from '../state/header.ts';
 import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { NodeContext } from '../node/node-context.ts';
+import { DiskDoubts, type DoubtedReplica } from './integrity/disk-doubts.ts';
 import { HashExchange, type HashedReplica } from './integrity/hash-exchange.ts';
 import { RegionTime, type TimedReplica } from './region-time.ts';
 import type { MemberRelease } from '../messages/announcement.ts';
@@ -11,14 +12,16 @@ import type { MemberRelease } from '../messages/announcement.ts';
 export class RegionState {
   readonly time: RegionTime;
   readonly hashes: HashExchange;
+  readonly doubts: DiskDoubts;
   readonly #nodeContext: NodeContext;
   readonly #replicas: readonly TimedReplica[];
 
   /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
-  constructor(nodeContext: NodeContext, replicas: readonly (TimedReplica & HashedReplica)[]) {
+  constructor(nodeContext: NodeContext, replicas: readonly (TimedReplica & HashedReplica & DoubtedReplica)[]) {
     this.#nodeContext = nodeContext;
     this.#replicas = replicas;
     this.hashes = new HashExchange(nodeContext, replicas);
+    this.doubts = new DiskDoubts(nodeContext, replicas);
     this.time = new RegionTime(nodeContext, replicas, this.hashes);
   }
 

@@ -13,7 +13,7 @@ import type { WaitingRead } from './reads.ts';
 /** The members of `Raft` that only read it. */
 export type RaftState = Pick<
   Raft,
-  'status' | 'isQuiet' | 'quorumActive' | 'lastPosition' | 'historyMarks' | 'conflictWith' | 'isCurrent'
+  'status' | 'isQuiet' | 'quorumActive' | 'lastPosition' | 'historyMarks' | 'conflictWith' | 'isCurrent' | 'electors'
 >;
 
 /**

@@ -1,6 +1,7 @@
 import { ByteReader, type ClientId, type NodeId } from '@skerry/base';
 import { ClientSequenceMap } from '../node/client-sequence-map.ts';
 import { ProposalBatching } from './proposal-batching.ts';
+import { RestartGate } from './restart-gate.ts';
 import { RetentionSchedule } from './retention-schedule.ts';
 import { HousekeepingMonitor } from './housekeeping-monitor.ts';
 import { HistoryUpkeep } from '../history/history-upkeep.ts';
@@ -76,6 +77,7 @@ export class Proposals implements ProposalQueue {
   readonly #leaseExpiry: LeaseExpiry;
   readonly #retentionSchedule: RetentionSchedule;
   readonly #history: HistoryUpkeep;
+  readonly #restartGate: RestartGate;
   /** Commands that `LeaseExpiry` holds back until their leases are gone. They count toward `#outboxBytes`. */
   #heldBack: QueuedCommand[] = [];
   /** The latest cluster version that this leader has put into the log. */
@@ -91,12 +93,13 @@ export class Proposals implements ProposalQueue {
     this.#retentionSchedule = new RetentionSchedule(replica, this.#leaseExpiry);
     this.housekeeping = new HousekeepingMonitor(replica, this.#leaseExpiry, this.#retentionSchedule);
     this.#history = new HistoryUpkeep(replica, (command) => this.proposeTogether([command]));
+    this.#restartGate = new RestartGate(replica, (command) => this.#append([command]));
   }
 
   /** True while commands wait to be proposed, or lease or expiry work is in progress. */
   get hasWork(): boolean {
     const { isRecovering: isNew, isRunning } = this.#leaseExpiry;
-    if (this.#toFloor.length > 0) return true;
+    if (this.#toFloor.length > 0 || this.#restartGate.hasWork) return true;
     return this.#isOutboxDue || this.#lostLeases.isScanning || this.#retentionSchedule.hasBacklog || isRunning || isNew;
   }
 
@@ -174,6 +177,7 @@ export class Proposals implements ProposalQueue {
     this.#replica.nodeContext.counters.electionsWon++;
     this.#proposedVersion = floorVersion;
     this.#toFloor = commandsToFloor(this.#replica.state.header);
+    this.#restartGate.onElected();
     this.#lostLeases.onElected();
     this.#leaseExpiry.onElected();
     this.#pendingIds.clear();
@@ -189,6 +193,7 @@ export class Proposals implements ProposalQueue {
       if (from !== null) this.#refuse(from, forwardNumber, [command]);
     }
     this.#toFloor = [];
+    this.#restartGate.onResigned();
     this.#outbox = [];
     this.#expiries = [];
     this.#heldBack = [];
@@ -205,7 +210,7 @@ export class Proposals implements ProposalQueue {
   /** Proposes the commands in the outbox. Commands that Raft does not accept stay for a later turn. */
   propose(): void {
     const { state, nodeContext } = this.#replica;
-    if (!this.#proposeFloor()) return;
+    if (!this.#proposeFloor() || !this.#restartGate.pass()) return;
     if (this.#replica.isLeader) {
       this.#finalizeIfDue();
       this.#history.proposeIfDue();
@@ -331,7 +336,7 @@ export class Proposals implements ProposalQueue {
 
   /** Puts commands of the leader into one entry, so that they are applied together or not at all. */
   proposeTogether(commands: readonly Command[]): boolean {
-    return this.#proposeFloor() && this.#append(commands);
+    return this.#proposeFloor() && this.#restartGate.pass() && this.#append(commands);
   }
 
   #append(commands: readonly Command[]): boolean {

@@ -5,6 +5,7 @@ import { exactDeleteOf } from './exact-deletes.ts';
 import type { ReplicaContext } from '../group/replica-context.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 import { leaseOriginOf } from '../state/leases/lease-owner.ts';
+import { areRelated } from '../state/regions/restart-record.ts';
 
 /**
  * The maximum number of records that one tick scans, and of keys that it deletes. Together they take a few milliseconds
@@ -66,7 +67,7 @@ export class LostLeases {
         const origin = stored.lease !== null || lockVoteKey.test(key) ? null : leaseOriginOf(key, stored);
         if (
           origin !== null &&
-          lost.has(origin) &&
+          [...lost.keys()].some((log) => areRelated(log, origin)) &&
           (deleteCount++ === deletesPerTickMax || !this.#proposeDelete(key, stored.value))
         )
           return;
@@ -89,7 +90,7 @@ export class LostLeases {
     for (const [origin, { region, applied }] of header.origins) {
       if (origin === header.origin) continue;
       if (regions.isEvicted(region)) lost.set(origin, 'evicted');
-      else if (region === nodeContext.options.region) lost.set(origin, String(applied));
+      else if (region === nodeContext.options.region) lost.set(origin, `${applied} ${header.unmerged?.regions.length}`);
     }
     return lost;
   }

@@ -110,6 +110,8 @@ export interface CoreOptions {
   readonly applyWatch?: ApplyWatch | undefined;
   /** Set if all nodes of the region start from backups. The value is a writer ID that has never been used. */
   readonly restoredAs?: ReplicaId;
+  /** Identifies the files of the data directory, and differs in a copy of them. Absent if the storage cannot tell. */
+  readonly directoryId?: string | undefined;
   /** A region that this node founds records history from the start. Default false. */
   readonly history?: boolean;
   /** Whether the region should be a voting region, unless an operator's command has decided that. Default true. */

@@ -9,6 +9,7 @@ const waitMsMax = 500;
 /**
  * A node that starts with an older copy of its disk has issued more dots than that disk records. A write that reused one would count
  * as already promoted, and be lost. After each start, the node therefore asks its peers for the last dots that they know of it.
+ * If a peer is missing, or other regions may know of more (`state/regions/restarts.ts`), it takes a new writer ID instead.
  */
 export class IssuedDots {
   readonly #nodeContext: NodeContext;
@@ -20,7 +21,8 @@ export class IssuedDots {
   /** The highest sequence number that a peer has reported, by the number of the hash range. */
   readonly #reported: Map<number, number> = new Map();
   readonly #waiting: Set<() => void> = new Set();
-  #isAwaited = true;
+  /** True once the node knows all dots of its writer ID. */
+  #isKnown = false;
 
   constructor(
     nodeContext: NodeContext,
@@ -33,12 +35,33 @@ export class IssuedDots {
     this.#untilMs = nodeContext.now.monoMs + waitMsMax;
   }
 
-  /** True while quorum-less writes should wait for the response of some peer. */
+  /** True while quorum-less writes should wait, because the node may yet learn that it can keep its writer ID. */
   get isAwaited(): boolean {
-    const { now, options } = this.#nodeContext;
-    this.#isAwaited &&=
-      now.monoMs < this.#untilMs && this.#members().some(({ node }) => node !== options.node && !this.#heard.has(node));
-    return this.#isAwaited;
+    return this.#nodeContext.now.monoMs < this.#untilMs && !this.#checkKnown();
+  }
+
+  /** Call it before a dot is issued. Returns true if the node has taken a new writer ID, whose sequence numbers start again. */
+  renewWriterIfUnknown(): boolean {
+    if (this.#checkKnown()) return false;
+    const { restored, options, now } = this.#nodeContext;
+    restored.renewWriter(options.random, now.wallMs);
+    this.#reported.clear();
+    return (this.#isKnown = true);
+  }
+
+  tick(): void {
+    if (this.#checkKnown()) for (const run of this.#waiting) run();
+  }
+
+  #checkKnown(): boolean {
+    if (this.#isKnown) return true;
+    const { regionState } = this.#replicas[0] as OfflineContext;
+    const isHeard = this.#members().every(({ node }) => node === this.#nodeContext.options.node || this.#heard.has(node));
+    const isConfirmed = ({ state: { header } }: OfflineContext): boolean =>
+      (header.restarts?.unconfirmed.length ?? 0) === 0 && header.unmerged?.isOwn !== true;
+    const isAlone = regionState.otherRegions({ withEvicted: true }).length === 0;
+    const isComplete = isAlone || (regionState.doubts.isCleared && this.#replicas.every(isConfirmed));
+    return (this.#isKnown = regionState.doubts.isNewDisk || (isHeard && isComplete));
   }
 
   /** Calls `run` once, when the wait has ended or after `limitMs`. */
@@ -54,7 +77,8 @@ export class IssuedDots {
 
   peerUp(node: NodeId): void {
     const { restored } = this.#nodeContext;
-    if (!this.#heard.has(node)) this.#nodeContext.send(node, { kind: 'lastDotsAsk', writer: restored.writer });
+    if (!this.#isKnown && !this.#heard.has(node))
+      this.#nodeContext.send(node, { kind: 'lastDotsAsk', writer: restored.writer });
   }
 
   onRequest(from: NodeId, writer: ReplicaId): void {
@@ -62,13 +86,10 @@ export class IssuedDots {
   }
 
   onResponse(from: NodeId, lastDots: ReadonlyMap<number, number>): void {
+    if (this.#isKnown) return;
     for (const [slice, sequence] of lastDots) this.#reported.set(slice, Math.max(sequence, this.lastReportedIn(slice)));
-    this.#onHeard(from);
-  }
-
-  #onHeard(node: NodeId): void {
-    this.#heard.add(node);
-    if (!this.isAwaited) for (const run of this.#waiting) run();
+    this.#heard.add(from);
+    this.tick();
   }
 
   #lastDotsOf(writer: ReplicaId): Map<number, number> {

@@ -198,12 +198,9 @@ export class QuorumlessWrites {
     return replica.pending.hold({ client, sequence, answeredBelow, idempotency, note, origin: node, write });
   }
 
-  /**
-   * A node that was restored from a backup without `--restored` has issued more dots than its disk records. It learns of
-   * those from its peers and from other regions. They are skipped, because a write that reused one would count as already
-   * promoted.
-   */
+  /** Skips the dots that the node's disk may have lost; see {@link IssuedDots}. */
   #nextDot({ id, state: { header } }: QuorumlessReplica): Dot {
+    if (this.#issued.renewWriterIfUnknown()) this.resetSequences();
     const { slices, restored } = this.#nodeContext;
     const slice = slices.of(id);
     const replica = writerIdForRank(restored.writer, rankOf(slice, slices.roots));

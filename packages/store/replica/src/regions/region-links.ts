@@ -7,6 +7,7 @@ import type { RegionRecord } from '../state/regions/region-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import { Announcements } from './beats/announcements.ts';
 import { Comparisons } from './anti-entropy/comparisons.ts';
+import { RestartChecks } from './membership/restart-checks.ts';
 import { ReturningRegions } from './membership/returning-regions.ts';
 import { isProbe } from './anti-entropy/requests.ts';
 import { AntiEntropyResponder } from './anti-entropy/responder.ts';
@@ -32,7 +33,7 @@ import { LostLogs } from './log/lost-logs.ts';
 import { Outbound } from './log/outbound.ts';
 import { PageTransfers } from './anti-entropy/page-transfers.ts';
 import { PayloadComparison } from './anti-entropy/payload-comparison.ts';
-import { LogPublisher } from './log/log-publisher.ts';
+import { linkLogOf, LogPublisher } from './log/log-publisher.ts';
 import { LogRetirement } from './log/log-retirement.ts';
 import { RemovedRegions } from './membership/removed-regions.ts';
 import { LogSender } from './log/log-sender.ts';
@@ -65,6 +66,7 @@ export class RegionLinks {
   readonly payloads: PayloadComparison;
   readonly fullRegion: FullRegion;
   readonly unreported: UnreportedState;
+  readonly restarts: RestartChecks;
   readonly #replica: ReplicaContext;
   readonly #responder: AntiEntropyResponder;
   readonly #comparisons: Comparisons;
@@ -99,13 +101,19 @@ export class RegionLinks {
     this.heartbeats = new RegionHeartbeats(replica.nodeContext);
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
     this.#transfers = new PageTransfers(replica, send);
-    this.logReceiver = new LogReceiver(replica, this.heartbeats, send);
+    this.logReceiver = new LogReceiver(replica, this.heartbeats, {
+      send,
+      linkLogOf: (region) => this.beats.copies.of(region)?.items.restarts?.id,
+    });
     this.antiEntropy = new AntiEntropy(replica, {
       send,
       heartbeats: this.heartbeats,
       transfers: this.#transfers,
       logReceiver: this.logReceiver,
-      onAdopted: () => this.#mismatchCounts.clear(),
+      onAdopted: (region) => {
+        this.#mismatchCounts.clear();
+        this.restarts.onAdopted(region);
+      },
     });
     this.payloads = new PayloadComparison(replica);
     this.#comparisons = new Comparisons(replica, this.antiEntropy);
@@ -117,6 +125,8 @@ export class RegionLinks {
         announcement: this.announcements.own(),
         retired: this.#retirement.report(),
         arriving: this.logReceiver.arrivingLogs(),
+        restarts: replica.state.header.restarts,
+        verdicts: this.restarts.verdicts(),
         removals: replica.id === 0 ? replica.state.header.removals : undefined,
         removedLives: replica.state.header.removedLives,
       }),
@@ -136,6 +146,8 @@ export class RegionLinks {
     this.outbound = new Outbound(replica, { heartbeats: this.heartbeats, beats: this.beats });
     this.#lostLogs = new LostLogs(replica, heartbeats, logReceiver);
     this.#returning = new ReturningRegions(replica, send);
+    const { antiEntropy } = this;
+    this.restarts = new RestartChecks(replica, { copies: beats.copies, logReceiver, antiEntropy, returning: this.#returning });
     this.#publisher = new LogPublisher(replica, () => this.#returning.markLogSent());
     this.#earlierIncarnations = new EarlierIncarnations(replica);
   }
@@ -171,6 +183,7 @@ export class RegionLinks {
     this.reports.clear();
     this.#retirement.clear();
     this.#returning.clear();
+    this.restarts.clear();
     this.#lostLogs.clear();
     this.#settledDirectories.clear();
     this.#mismatchCounts.clear();
@@ -300,7 +313,7 @@ export class RegionLinks {
   }
 
   onPublished(origin: ReplicaId, last: number): void {
-    if (origin !== this.#replica.state.header.origin) return;
+    if (origin !== linkLogOf(this.#replica.state.header)) return;
     this.#schedule();
     this.#publisher.onAcknowledged(last);
   }
@@ -323,6 +336,7 @@ export class RegionLinks {
     if (this.fullRegion.intake === 'pulling') this.#lostLogs.tick();
     else this.#lostLogs.clear();
     this.#retirement.tick();
+    this.restarts.tick();
     this.beats.tick(this.#isAwaited);
     this.#reconcileIfDue();
     this.reports.tick({ isPulling: this.fullRegion.intake === 'pulling' });
@@ -480,6 +494,7 @@ export class RegionLinks {
     this.logReceiver.onStreamCount(from, beat.streamCount);
     this.logReceiver.onArriving(from, copy.items.arriving);
     this.#onHeartbeat(from, copy.heartbeat, beat.wallMs);
+    if (isLeader) this.restarts.onBeat(from);
     const received = this.heartbeats.of(from);
     if (received !== null) this.payloads.compare(from, received, copy.items.payloads);
   }
@@ -499,7 +514,8 @@ export class RegionLinks {
     const { positions } = received;
     if (this.#returning.detectRestore(origin, positions.get(origin) ?? 0)) return;
     this.logReceiver.openSources(message.positions);
-    if (this.#returning.checkCurrentLog(record, message))
+    // A report lets this region drop data, which it must not do while the reporter may have writes that it has lost.
+    if (this.#returning.checkCurrentLog(record, message) && this.restarts.isConfirmedBy(from))
       this.reports.add(from, { origin: message.origin, head: positions.get(message.origin) ?? 0, positions }, wallMs);
     this.#compareDigests(from, received);
     if (this.antiEntropy.isRunning) this.#schedule();

@@ -34,6 +34,7 @@ import {
 import { originsLayout, type OriginState } from './regions/region-log.ts';
 import type { Removals, RemovedLivesByName, RetiredLogs } from './regions/departure-records.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
+import { restartsLayout, unmergedLayout, type Restarts, type Unmerged } from './regions/restart-record.ts';
 import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
 import { revisionsFeature } from './upgrades/features.ts';
 import { historyMetaLayout, extendedMetaLayout, emptyHistoryMeta, type HistoryMeta } from './history/meta.ts';
@@ -81,7 +82,7 @@ export interface StateHeader {
   admitted: Map<NodeId, ReplicaId>;
   /** The ID of this region's log for this partition, derived from the first entry; 0 until the first write. */
   origin: ReplicaId;
-  /** The sequence of the last dot issued to a consistent write. Such dots have `origin` as their writer. */
+  /** The sequence of the last dot issued to a consistent write. Such dots have `writer` as their writer ID. */
   lastDot: number;
   /** The state of each region log, including this region's own. */
   origins: Map<ReplicaId, OriginState>;
@@ -125,8 +126,14 @@ export interface StateHeader {
   stable?: Positions | undefined;
   /** For each lost log, its first entry that went to the conflict ledger instead of being applied. Only from cluster version 0.6. */
   discardedFrom?: Positions | undefined;
-  /** Only from cluster version 0.9. */
+  /** Only from cluster version 0.9, as are the next four fields (`regions/restarts.ts`). */
   blindTombstones?: BlindTombstones | undefined;
+  /** The writer ID of `lastDot`. Absent: it is `origin`. */
+  writer?: ReplicaId | undefined;
+  restarts?: Restarts | undefined;
+  unmerged?: Unmerged | undefined;
+  /** The wall time at which this region last learned that it had started from older disks. */
+  setBackAtMs?: number | undefined;
   /** Absent until the partition stores its first deadline. */
   expiry?: ExpiryState | undefined;
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
@@ -241,6 +248,10 @@ type TaggedFields = Pick<
   | 'discardedFrom'
   | 'expiry'
   | 'blindTombstones'
+  | 'writer'
+  | 'restarts'
+  | 'unmerged'
+  | 'setBackAtMs'
 >;
 
 const taggedFields = tagged<TaggedFields>({
@@ -254,6 +265,10 @@ const taggedFields = tagged<TaggedFields>({
   discardedFrom: [16, positionsLayout],
   expiry: [17, record<ExpiryState>({ timeMs: uint48, returnFrom: optional(text) })],
   blindTombstones: [24, record<BlindTombstones>({ count, origin: replica, sequence: count })],
+  writer: [60, replica],
+  restarts: [61, restartsLayout],
+  unmerged: [62, unmergedLayout],
+  setBackAtMs: [63, uint48],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

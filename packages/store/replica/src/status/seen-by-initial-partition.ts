@@ -99,7 +99,7 @@ function settledWatermark(
   { nodeContext, replicas, places, quorumless }: Parts,
 ): Dot {
   const { slices, restored } = nodeContext;
-  // This node's writer ID, which changes only in a recovery. Each hash range derives its own writer ID from it.
+  // This node's writer ID, which can change after a start. Each hash range derives its own writer ID from it.
   const replica = restored.writer;
   // This node cannot check a partition that it does not host, so it reports no write as settled.
   if (descendants.some((id) => places.isRemote(id))) return { replica, sequence: 0 };

@@ -78,6 +78,7 @@ export const restoredKey = 'm/restored';
 export const survivorKey = 'm/survivor';
 /** Present while a restored node waits for the election of the newest copies. */
 export const restoreWaitKey = 'm/restore-wait';
+export const directoryKey = 'm/directory';
 export const outdatedKey = 'm/outdated';
 export const historyConflictKey = 'm/conflict';
 export const historyDefaultKey = 'm/history';

@@ -117,6 +117,8 @@ interface StartOptions {
   /** Starts as with `--restored`, under this new writer ID. */
   readonly restoredAs?: number;
   readonly hasFrontEnd?: boolean;
+  /** See `CoreOptions`. */
+  readonly directoryId?: string;
 }
 
 /** Simulates one region in virtual time. By default, a frame takes 1 ms and a disk sync takes 2 ms. */
@@ -196,7 +198,7 @@ export class World {
     return this.#machine(name).core !== null;
   }
 
-  start(name: string, { join = false, alone = false, restoredAs, hasFrontEnd = false }: StartOptions = {}): void {
+  start(name: string, { join = false, alone = false, restoredAs, hasFrontEnd = false, directoryId = 'original' }: StartOptions = {}): void {
     const machine = this.#machine(name);
     const voters = this.names.slice(0, this.#options.votersAtStart ?? this.names.length);
     machine.core = new NodeCore(
@@ -210,6 +212,7 @@ export class World {
         bootstrap: voters.includes(machine.name) && !join ? voters : null,
         isSoleVoter: alone,
         hasFrontEnd,
+        directoryId,
         history: this.#options.history ?? false,
         voting: this.#options.voting ?? true,
         initialRelease: this.#options.initialRelease,

@@ -1,7 +1,7 @@
 import { assertPresent } from '@skerry/base';
 import { decodeDots, encodeDots, sortedEntries, writeDelta } from '../../dot-store.ts';
 import type { DotEntry } from '../../dot-entries.ts';
-import type { Dot } from '../../dot.ts';
+import { dotToText, type Dot } from '../../dot.ts';
 import { lifetimeOfWrite } from '../../lifetime.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from '../../stamp.ts';
@@ -18,6 +18,7 @@ import {
   totalOf,
   type Account,
 } from './accounts.ts';
+import { bequeathed, mergeVersions, withTally, type AccountVersion } from './forks.ts';
 
 /** An account as its region last wrote it. */
 interface AccountEntry {
@@ -90,6 +91,7 @@ export const boundedCounter: TypeDescription<
   /** Refuses a `take` that exceeds this region's share. */
   refuses(state, request, writer) {
     if (request.action !== 'take') return false;
+    if (isWithheld(writer)) return true;
     const { mine, others, gone } = regionAccounts(state, writer);
     return receiveTransfers(mine, [...others, ...gone]).left < BigInt(request.amount);
   },
@@ -122,7 +124,7 @@ export const boundedCounter: TypeDescription<
   },
 
   view(state) {
-    const accounts = liveEntries(state).map(({ payload }) => payload.account);
+    const accounts = accountsIn(liveEntries(state));
     const regions = new Map<string, bigint>();
     for (const { region, left } of accounts) regions.set(region, (regions.get(region) ?? 0n) + left);
     return {
@@ -139,13 +141,27 @@ function liveEntries({ writes, deletedAt }: BoundedCounterState): readonly DotEn
   return deletedAt === null ? entries : entries.filter(({ payload }) => compareStamps(payload.usedAt, deletedAt) > 0);
 }
 
+/** An account has several entries only after its region has started from older disks (`forks.ts`). */
+function accountsIn(entries: readonly DotEntry<AccountEntry>[]): Account[] {
+  const byName: Map<string, [AccountVersion, ...AccountVersion[]]> = new Map();
+  for (const { dot, payload } of entries) {
+    const name = dotToText(payload.account.name);
+    byName.set(name, [...(byName.get(name) ?? []), { account: payload.account, writer: dot.replica }]);
+  }
+  return Array.from(byName.values(), mergeVersions);
+}
+
+function isWithheld({ home, isDecided }: Writer): boolean {
+  return isDecided !== true && home?.withholdsShares?.() === true;
+}
+
 /** The accounts of a counter, from the point of view of the writing region. */
 interface RegionAccounts {
   readonly mine: Account;
   readonly isNew: boolean;
   /** The accounts of the other active regions. */
   readonly others: readonly Account[];
-  /** The accounts of ended logs and evicted regions. Their earlier transfers can still be credited. */
+  /** The accounts of ended logs and evicted regions, and any further ones of this region. Their earlier transfers can still be credited. */
   readonly gone: readonly Account[];
   /** When a user last added or took. */
   readonly usedAt: Stamp;
@@ -156,20 +172,22 @@ interface RegionAccounts {
 function regionAccounts(state: BoundedCounterState | null, { dot, home }: Writer): RegionAccounts {
   const writerRegion = assertPresent(home, 'a bounded counter requires a consistent write');
   const living = state === null ? [] : liveEntries(state);
-  const own = living.findLast((entry) => entry.dot.replica === dot.replica);
-  const foreign = living.filter((entry) => entry.dot.replica !== dot.replica);
+  const isOwn = ({ dot: { replica } }: DotEntry<AccountEntry>): boolean =>
+    replica === dot.replica || writerRegion.isOwn?.(replica) === true;
+  const own = accountsIn(living.filter(isOwn));
+  const mine = own.at(-1) ?? openAccount(dot, writerRegion.region);
+  const foreign = living.filter((entry) => !isOwn(entry));
   const others = foreign.filter((entry) => !writerRegion.isGone(entry.dot.replica));
   const kept = foreign.filter(
     (entry) => others.includes(entry) || writerRegion.mayReturn?.(entry.dot.replica) === true,
   );
   const all = state === null ? [] : sortedEntries(state.writes);
-  const accountsIn = (entries: readonly DotEntry<AccountEntry>[]): Account[] =>
-    entries.map(({ payload }) => payload.account);
+  const inherited = own.slice(0, -1).map((account) => bequeathed(account, mine, accountsIn(living)));
   return {
-    mine: own?.payload.account ?? openAccount(dot, writerRegion.region),
-    isNew: own === undefined,
+    mine,
+    isNew: own.length === 0,
     others: accountsIn(others),
-    gone: accountsIn(foreign.filter((entry) => !others.includes(entry))),
+    gone: [...accountsIn(foreign.filter((entry) => !others.includes(entry))), ...inherited],
     usedAt: living.map(({ payload }) => payload.usedAt).reduce(stampMax, stampZero),
     observed: all.filter((entry) => !kept.includes(entry)).map((entry) => entry.dot),
   };
@@ -194,6 +212,7 @@ function prepare(
   request: BoundedCounterRequest,
   writer: Writer,
 ): BoundedCounterOperation | null {
+  if (request.action !== 'add' && isWithheld(writer)) return null;
   const { mine, isNew, others, gone, usedAt, observed } = regionAccounts(state, writer);
   const credited = receiveTransfers(mine, [...others, ...gone], request.action === 'add' ? BigInt(request.amount) : 0n);
   const { left } = credited;
@@ -208,9 +227,10 @@ function prepare(
     if (request.action === 'add') next = { ...credited, left: left + amount };
     else if (isUserChange) next = take(credited, amount);
     else if (hasAsked) next = recordDemand(credited, others, amount);
+    next = withTally(next, writer.dot.replica, next.left - left);
   }
   next = dropImpossibleDemand(next, others);
-  if (writer.holdsShare !== true) next = transferToOthers(next, others);
+  if (writer.holdsShare !== true && !isWithheld(writer)) next = transferToOthers(next, others);
   // Write even an empty new account, because other regions can transfer only to an account that exists.
   const mustOpen = isNew && others.length > 0;
   // Other regions give only when a write arrives, and they have ignored the demand if this region was evicted at that time.

@@ -1,4 +1,4 @@
-import { randomHex, replicaId, type PartitionId, type Random, type ReplicaId } from '@skerry/base';
+import { randomHex, replicaId, replicaIdMax, type PartitionId, type Random, type ReplicaId } from '@skerry/base';
 import { decoded, encoded, count, record, list, replica } from '../../state/encoding/record.ts';
 import { restoredKey, restoreWaitKey, survivorKey } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
@@ -53,6 +53,12 @@ export class RecoveryRecord {
     this.writer = writer;
     this.#terms = terms;
     this.#save(logs);
+  }
+
+  /** The time is part of the new ID, because a snapshot of a virtual machine can repeat its random numbers. */
+  renewWriter(random: Random, wallMs: number): void {
+    this.writer = replicaId((randomWriter(random) + Math.abs(Math.floor(wallMs))) % replicaIdMax);
+    this.#save(this.#logs);
   }
 
   /** True until the restored partitions have leaders; see `RestoreWait`. */

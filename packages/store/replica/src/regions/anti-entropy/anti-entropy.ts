@@ -52,7 +52,7 @@ interface AntiEntropyParts {
   readonly heartbeats: RegionHeartbeats;
   readonly transfers: PageTransfers;
   readonly logReceiver: LogReceiver;
-  readonly onAdopted: () => void;
+  readonly onAdopted: (region: RegionId) => void;
 }
 
 /**
@@ -101,15 +101,17 @@ export class AntiEntropy {
     return { partition: id, region: peer, startedMs, elapsedMs, mergedCount, isCompleted: outcome === 'completed' };
   }
 
-  /** Starts an exchange, unless another can run or the merges of the last one may not have been applied yet. */
-  begin(region: RegionId): void {
+  /** Starts an exchange, unless another can run or the merges of the last one may not have been applied yet. Returns true if it has. */
+  begin(region: RegionId): boolean {
     const { now, options } = this.#replica.nodeContext;
     const isEnough = (slot: Slot): boolean =>
       slot.exchange.comparison === null && (slot.exchange.peer === region || !this.#isSuspended(slot));
-    if (now.monoMs - this.#finishedMs < options.timing.linkRetryMs || [...this.#slots.values()].some(isEnough)) return;
+    if (now.monoMs - this.#finishedMs < options.timing.linkRetryMs || [...this.#slots.values()].some(isEnough))
+      return false;
     // A comparison with the same region is replaced, because it may be waiting for the entries that this exchange skips.
     this.#slots.delete(region);
     this.#start(region, null);
+    return true;
   }
 
   /** Starts a comparison. Returns false if it cannot start yet. */
@@ -302,7 +304,7 @@ export class AntiEntropy {
     linkCounters.exchanges++;
     linkCounters.exchangedValues += mergedCount;
     this.#finishedMs = nodeContext.now.monoMs;
-    this.#parts.onAdopted();
+    this.#parts.onAdopted(peer);
   }
 }
 

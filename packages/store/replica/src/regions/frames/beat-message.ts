@@ -23,6 +23,7 @@ import type { Removals, RemovedLivesByName } from '../../state/regions/departure
 import { removalsLayout } from '../../state/regions/removals.ts';
 import { removedLivesByNameLayout } from '../../state/regions/removed-lives.ts';
 import { regionRolesLayout, type RegionRoles } from '../../state/regions/region-roles.ts';
+import { restartsLayout, type Restarts } from '../../state/regions/restart-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../../state/regions/voter-record.ts';
 import { tagged, type Tags } from '../../state/encoding/tagged.ts';
 import { admittedLivesLayout, type AdmittedLife } from '../../messages/admitted-life.ts';
@@ -43,6 +44,12 @@ export interface RetiredReport {
   readonly logs: readonly ReplicaId[];
 }
 
+/** The IDs of the other regions' unconfirmed restarts that the sender has checked against its own copies of their logs. */
+export interface RestartVerdicts {
+  readonly confirmed: readonly ReplicaId[];
+  readonly forked: readonly ReplicaId[];
+}
+
 /** What a partition's leader reports to all regions, apart from its positions. An item is sent whole whenever it changes. */
 export interface BeatItems {
   /** The sender's own log. */
@@ -55,6 +62,8 @@ export interface BeatItems {
   readonly retired?: RetiredReport | undefined;
   /** The logs whose next entry is on its way to the sender in parts. Regions that pull them from the sender keep waiting. */
   readonly arriving?: readonly ReplicaId[] | undefined;
+  readonly restarts?: Restarts | undefined;
+  readonly verdicts?: RestartVerdicts | undefined;
   /** Only partition 0 has this item and all that follow. */
   readonly nodes?: RegionDirectoryEntry['nodes'] | undefined;
   readonly regions?: readonly ReportedRegion[] | undefined;
@@ -132,6 +141,8 @@ export const beatItemTags: Tags<BeatItems> = {
   arriving: [31, list(replica)],
   slowLinks: [30, map(region, count)],
   payloads: [40, uint32],
+  restarts: [60, restartsLayout],
+  verdicts: [61, record<RestartVerdicts>({ confirmed: list(replica), forked: list(replica) })],
 };
 
 export const beatFields: Fields<Beat> = {

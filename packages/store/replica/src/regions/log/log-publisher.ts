@@ -4,12 +4,18 @@ import { encodeEntryList } from '../../state/regions/region-entry.ts';
 import { batchPolicies } from '../../node/batcher.ts';
 import { linkNumberOf } from '../frames/link-number.ts';
 import { LogBatches } from './log-batches.ts';
+import type { StateHeader } from '../../state/header.ts';
 
 /** The maximum number of entries that the link has been given and has not acknowledged. */
 const publishAheadMax = 8_192;
 const publishBytes = 256 * 1_024;
 /** Each unacknowledged batch delays the next one by this much, so that a slow link carries fewer headers. */
 const waitMsPerBatch = 2;
+
+/** The ID under which a link stores the partition's log. It changes at a restart, because the link may have entries that the disks have lost. */
+export function linkLogOf({ restarts, origin }: StateHeader): ReplicaId {
+  return restarts?.id ?? origin;
+}
 
 /** Publishes the region's own log, on the leader, to a link that stores logs, such as NATS. */
 export class LogPublisher {
@@ -64,8 +70,8 @@ export class LogPublisher {
     const { header } = state;
     const own = header.origins.get(header.origin);
     if (own === undefined) return;
-    if (this.#publishedLog !== header.origin) {
-      this.#publishedLog = header.origin;
+    if (this.#publishedLog !== linkLogOf(header)) {
+      this.#publishedLog = linkLogOf(header);
       this.#lastOffered = this.#lastAcknowledged = this.#lowestAcknowledged();
       this.#repeatThrough = 0;
       this.#unacknowledged = [];
@@ -87,7 +93,7 @@ export class LogPublisher {
       nodeContext.link.publish({
         partition: linkNumberOf(this.#replica),
         region: nodeContext.options.region,
-        origin: header.origin,
+        origin: this.#publishedLog,
         first,
         last: this.#lastOffered,
         bytes: encodeEntryList(entries),

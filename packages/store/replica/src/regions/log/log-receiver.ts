@@ -52,6 +52,12 @@ const acknowledgeEveryMs = 50;
 /** A relay cannot see whether a call waits for the entries that it passes on, so its batches wait only this long. */
 const relayWaitMs = 5;
 
+interface ReceiverParts {
+  readonly send: (to: RegionId, message: LinkMessage) => void;
+  /** The ID under which the region publishes its current log, unless that is the log's own ID. */
+  readonly linkLogOf: (region: RegionId) => ReplicaId | undefined;
+}
+
 /**
  * Receives other regions' logs on the leader. It pulls each log from the region that writes it, and proposes the entries
  * in order. If the writer is indirect, it pulls from the first relay's own copy, so each entry crosses each link once. If
@@ -63,6 +69,7 @@ export class LogReceiver {
   readonly #replica: ReplicaContext;
   readonly #heartbeats: RegionHeartbeats;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
+  readonly #linkLogOf: ReceiverParts['linkLogOf'];
   readonly #sources: Map<ReplicaId, Source> = new Map();
   /** Entries up to these positions are not proposed, because anti-entropy is delivering their effects. */
   #heldBack: Positions | null = null;
@@ -74,11 +81,12 @@ export class LogReceiver {
   constructor(
     replica: ReplicaContext,
     heartbeats: RegionHeartbeats,
-    send: (to: RegionId, message: LinkMessage) => void,
+    { send, linkLogOf }: ReceiverParts,
   ) {
     this.#replica = replica;
     this.#heartbeats = heartbeats;
     this.#send = send;
+    this.#linkLogOf = linkLogOf;
   }
 
   /** True while entries wait to be proposed or acknowledged. */
@@ -117,11 +125,21 @@ export class LogReceiver {
     return isRetired(header, origin) && this.#heartbeats.head(origin) <= regions.received(origin);
   }
 
-  #close({ origin, region }: Source): void {
-    const { link, options } = this.#replica.nodeContext;
-    if (options.linkHasLog)
-      link.subscribe({ partition: linkNumberOf(this.#replica), origin: { origin, region }, from: null });
-    this.#sources.delete(origin);
+  #close(source: Source): void {
+    this.#unsubscribe(source);
+    this.#sources.delete(source.origin);
+  }
+
+  #unsubscribe(source: Source): void {
+    const { subscription: origin, region } = source;
+    const { link } = this.#replica.nodeContext;
+    if (origin !== null) link.subscribe({ partition: linkNumberOf(this.#replica), origin: { origin, region }, from: null });
+    source.subscription = null;
+  }
+
+  /** The last entry of the log that has arrived, which may not be applied yet. */
+  lastReceived(origin: ReplicaId): number {
+    return this.#sources.get(origin)?.received ?? 0;
   }
 
   /** Starts receiving the logs that other regions have reported. Call it with the logs of each heartbeat. */
@@ -244,7 +262,7 @@ export class LogReceiver {
   }
 
   onLogBatch(batch: LogBatch): void {
-    const source = this.#sources.get(batch.origin);
+    const source = [...this.#sources.values()].find(({ subscription }) => subscription === batch.origin);
     if (source === undefined || source.region !== batch.region) return;
     // A life that was replaced or removed may still be running, and keeps publishing its log (I28).
     if (this.#hasEnded(source)) return;
@@ -253,7 +271,7 @@ export class LogReceiver {
     try {
       const entries = decodeEntryList(batch.bytes);
       if (entries.length !== batch.last - batch.first + 1) return;
-      this.onEntries(null, { origin: batch.origin, first: batch.first, entries });
+      this.onEntries(null, { origin: source.origin, first: batch.first, entries });
     } catch (error) {
       this.#countMalformed(error);
     }
@@ -371,19 +389,13 @@ export class LogReceiver {
   /** Stops reading the link's log while entries are pulled past a gap in it. Its entries would be dropped, and pulled as well. */
   #bypassGap(source: Source): void {
     if (source.linkLog === 'intact') return;
-    const { origin, region } = source;
     const canPull = this.#regionsWithNext(source).length > 0;
     if (source.linkLog === 'bypassed' && !canPull) {
       source.linkLog = 'intact';
-      this.#subscribe(origin);
+      this.#subscribe(source.origin);
     } else if (source.linkLog === 'gap' && canPull && source.from !== null) {
       source.linkLog = 'bypassed';
-      source.isSubscribed = false;
-      this.#replica.nodeContext.link.subscribe({
-        partition: linkNumberOf(this.#replica),
-        origin: { origin, region },
-        from: null,
-      });
+      this.#unsubscribe(source);
     }
   }
 
@@ -453,10 +465,12 @@ export class LogReceiver {
     const { nodeContext, state } = this.#replica;
     const applied = state.regions.received(origin);
     const { monoMs } = nodeContext.now;
+    const previous = this.#sources.get(origin);
+    if (previous !== undefined) this.#unsubscribe(previous);
     this.#sources.set(origin, {
       origin,
       region,
-      isSubscribed: false,
+      subscription: null,
       linkLog: 'intact',
       from: null,
       chosenMs: monoMs,
@@ -488,14 +502,16 @@ export class LogReceiver {
   #subscribe(origin: ReplicaId): void {
     const { nodeContext, state } = this.#replica;
     const source = this.#sources.get(origin);
-    if (!nodeContext.options.linkHasLog || source === undefined || source.isSubscribed || source.linkLog === 'bypassed')
-      return;
+    if (!nodeContext.options.linkHasLog || source === undefined || source.linkLog === 'bypassed') return;
     const { region, received } = source;
     if (this.#heartbeats.of(region)?.heartbeat.origin !== origin || state.regions.isEvicted(region)) return;
-    source.isSubscribed = true;
+    const subscription = this.#linkLogOf(region) ?? origin;
+    if (subscription === source.subscription) return;
+    this.#unsubscribe(source);
+    source.subscription = subscription;
     nodeContext.link.subscribe({
       partition: linkNumberOf(this.#replica),
-      origin: { origin, region },
+      origin: { origin: subscription, region },
       from: received + 1,
     });
   }

@@ -17,8 +17,8 @@ export interface QueuedEntry {
 export interface Source {
   readonly origin: ReplicaId;
   readonly region: RegionId;
-  /** True if the entries are read from the link's durable log. */
-  isSubscribed: boolean;
+  /** The ID under which the entries are read from the link's durable log, or null if they are not. */
+  subscription: ReplicaId | null;
   /**
    * `gap`: the link's log has skipped entries, so its later ones are useless for now. `bypassed`: it is therefore not read until
    * pulls have caught up.

@@ -118,9 +118,10 @@ export class ReturningRegions {
   endLog(origin: ReplicaId): void {
     const { state, proposals, nodeContext } = this.#replica;
     if (origin !== state.header.origin || origin === this.#endingLog) return;
+    // Until then, the partition may not have recorded its restart.
+    if (this.#replica.regionState.doubts.isInDoubt(nodeContext.options.node, this.#replica.id)) return;
     // The holders of a sole survivor's leases may still rely on them, so the leases continue.
     const kind = proposals.isLogRestored && nodeContext.restored.isSurvivor ? 'nextLogKeepingLeases' : 'nextLog';
-    this.#replica.linkCounters.logRestarts++;
     const at = {
       ...stampZero,
       wallMs: Math.max(0, Math.floor(nodeContext.clocks.wallMs())),
@@ -129,7 +130,10 @@ export class ReturningRegions {
     const keptDots = nodeContext.restored.lastSafeDot(this.#replica.id, origin);
     // If history was ever enabled, skip the revisions that the lost history may have used.
     const skip = state.header.history.generation > 0 ? [{ kind: 'historyRestored', origin } as const] : [];
-    if (!proposals.proposeTogether([...skip, { kind, ended: origin, at, keptDots }])) return;
+    const isFork = !proposals.isLogRestored && (state.header.restarts?.unconfirmed.length ?? 0) > 0;
+    const next = isFork ? ({ kind: 'forked' } as const) : ({ kind, keptDots } as const);
+    if (!proposals.proposeTogether([...skip, { ...next, ended: origin, at }])) return;
+    this.#replica.linkCounters.logRestarts++;
     this.#endingLog = origin;
     // Nodes that were restored without `--restored` have kept the epoch of the lost history.
     if (!proposals.isLogRestored) nodeContext.epoch.begin();

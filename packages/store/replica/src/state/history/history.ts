@@ -26,6 +26,7 @@ import type { Note } from './note.ts';
 import { Purges } from './purges.ts';
 import { RemovalMarkers } from './removals.ts';
 import { surplusOf, trim } from './trimming.ts';
+import { areRelated } from '../regions/restart-record.ts';
 
 type OpenChange = { -readonly [Name in keyof LoggedChange]: LoggedChange[Name] };
 
@@ -117,7 +118,7 @@ export class History {
     const stamp = valueVersion(record.value);
     // Only the region that wrote the value has its lease.
     const isLeased =
-      record.lease !== null || (part.dot.replica !== this.#header.origin && leaseOriginOf(key, record) !== null);
+      record.lease !== null || (!areRelated(part.dot.replica, this.#header.origin) && leaseOriginOf(key, record) !== null);
     const hasRevisions = revisions !== undefined && revisions.modRevision >= baseRevision;
     return {
       modRevision: hasRevisions ? revisions.modRevision : baseRevision,

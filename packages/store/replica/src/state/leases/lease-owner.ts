@@ -7,7 +7,7 @@ import { registerDot, type AttributedValue } from '../history/attributes.ts';
  * Identifies the region whose lease will delete the key, or returns null if the key holds no leased register.
  *
  * A lease exists only in the region that granted it, but its keys replicate to all regions, so the value itself must
- * show where it came from. The result is an *origin*: the ID of the log in which that region replicates its writes.
+ * show where it came from. The result is a writer ID of the log in which that region replicates its writes.
  */
 export function leaseOriginOf(key: string, { value, attributes }: AttributedValue): ReplicaId | null {
   // Values in the format of 0.3 have no `isLeased` attribute. They carry a mark in their timestamp instead.

@@ -140,6 +140,8 @@ export class Arrivals {
       entry.effects.some(({ key }) => this.#queuesByKey.has(queueNameOf(at.origin, key)));
     if (isForced || (entry.whole === undefined && (this.isEmpty || !isBlocked())))
       return this.#apply(at, entry, isEnded);
+    // The first dots of a new writer ID show which side of a possible fork this region has received (`restarts.ts`).
+    if (entry.fields?.writer !== undefined) this.#parts.values.recordSkipped(entry, at.origin);
     this.#parts.store.defer(this.#storageKey(at), bytes.slice());
     this.#holdBack(at, entry);
   }

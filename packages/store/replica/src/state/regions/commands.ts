@@ -9,6 +9,7 @@ import { nodesLayout, positionsLayout, reportLayout } from './region-record.ts';
 import type { Removal, RemovedLives } from './departure-records.ts';
 import { removalLayout } from './removals.ts';
 import { mergeRemovedLives, removedLivesLayout } from './removed-lives.ts';
+import { confirmRestarts, endMerge, recordRestart } from './restarts.ts';
 import { mergeRoles, regionRolesLayout, type RegionRoles } from './region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from './voter-record.ts';
 
@@ -35,7 +36,15 @@ export type RegionCommand =
   | { readonly kind: 'regionRoles'; readonly roles: RegionRoles }
   | ({ readonly kind: 'nextLog' } & NextLog)
   /** Like `nextLog`, but the leases continue. */
-  | ({ readonly kind: 'nextLogKeepingLeases' } & NextLog);
+  | ({ readonly kind: 'nextLogKeepingLeases' } & NextLog)
+  /** This command and the following ones exist from cluster version 0.9 (`restarts.ts`). */
+  | { readonly kind: 'restarted'; readonly restart: ReplicaId; readonly isCopy: boolean }
+  /** Without `isByAll`, only the regions that are not evicted have confirmed the log. */
+  | { readonly kind: 'restartsConfirmed'; readonly restart: ReplicaId; readonly isByAll: boolean }
+  /** Like `nextLog`, but the leases and the shares of bounded counters continue. */
+  | ({ readonly kind: 'forked' } & Omit<NextLog, 'keptDots'>)
+  /** Marks as done the anti-entropy with `region` that a fork requested at the Raft index `index`. */
+  | { readonly kind: 'forkMerged'; readonly region: RegionId; readonly index: number };
 
 export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
   remote: {
@@ -130,5 +139,26 @@ export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
     code: 125,
     fields: { ended: replica, at: stamp, keptDots: count },
     apply: ({ regions: replication }, log) => replication.beginLog(log),
+  },
+  restarted: {
+    code: 104,
+    fields: { restart: replica, isCopy: bool },
+    apply: ({ header, values }, { restart: id, isCopy }) =>
+      recordRestart(header, { id, isCopy, position: values.own.nextPosition().sequence - 1 }),
+  },
+  restartsConfirmed: {
+    code: 105,
+    fields: { restart: replica, isByAll: bool },
+    apply: ({ header }, { restart: id, isByAll }) => confirmRestarts(header, { id, isByAll }),
+  },
+  forked: {
+    code: 106,
+    fields: { ended: replica, at: stamp },
+    apply: ({ regions: replication }, log) => replication.beginLog({ ...log, keptDots: null }),
+  },
+  forkMerged: {
+    code: 107,
+    fields: { region, index: count },
+    apply: ({ header }, merge) => endMerge(header, merge.region, merge.index),
   },
 };

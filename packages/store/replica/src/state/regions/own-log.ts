@@ -10,6 +10,7 @@ import type { MachineParts } from '../machine-parts.ts';
 import { EntryListWriter, type Effect, type RegionEntry, type SequenceRange } from './region-entry.ts';
 import { originOf, originState, type OriginState, type RegionLog } from './region-log.ts';
 import type { Positions } from './region-record.ts';
+import { lastWriterOf, nextWriterOf, unusedRelatedId } from './restarts.ts';
 import type { TxnWriteSet } from './write-set.ts';
 
 /*
@@ -26,7 +27,7 @@ export interface EntryPosition {
 
 /**
  * Builds the entries of this region's own log while a batch of commands is applied. Other regions replicate that log.
- * The effects of each command form one entry, and each write has a dot (the log's ID and a sequence number).
+ * The effects of each command form one entry, and each write has a dot (the log's writer ID and a sequence number).
  */
 export class OwnLog {
   readonly #header: StateHeader;
@@ -59,10 +60,12 @@ export class OwnLog {
     if (this.#header.origin === 0) this.startNewLog(founder);
   }
 
-  /** Starts a new, empty log, whose ID is derived from `founder`. */
-  startNewLog(founder: ReplicaId | string): void {
+  /** Starts a new, empty log, whose ID is derived from `founder`. With `isRelated`, it joins the family of the previous log. */
+  startNewLog(founder: ReplicaId | string, isRelated = false): void {
     const header = this.#header;
-    header.origin = originOf(this.#region, this.#partition, founder);
+    const origin = originOf(this.#region, this.#partition, founder);
+    header.origin = isRelated ? unusedRelatedId(header, origin) : origin;
+    header.writer = header.restarts = undefined;
     header.origins.set(header.origin, originState(this.#region));
     header.replicaRegions.set(header.origin, this.#region);
   }
@@ -70,7 +73,7 @@ export class OwnLog {
   /** The dot of the next consistent write. */
   nextDot(): Dot {
     const header = this.#header;
-    return { replica: header.origin, sequence: header.lastDot + dotsToSkip(header) + 1 };
+    return { replica: nextWriterOf(header), sequence: header.lastDot + dotsToSkip(header) + 1 };
   }
 
   /** Call when a write has used {@link nextDot}. */
@@ -83,8 +86,12 @@ export class OwnLog {
     const header = this.#header;
     const count = dotsToSkip(header);
     if (count === 0) return;
-    this.#skippedDots = { from: header.lastDot + 1, to: header.lastDot + count };
-    header.context.addRange(header.origin, this.#skippedDots.from, this.#skippedDots.to);
+    const writer = nextWriterOf(header);
+    // A new writer ID continues the numbering. The previous one skips nothing, because its next dots may name lost writes.
+    const isNew = writer !== lastWriterOf(header);
+    if (isNew) header.replicaRegions.set((header.writer = writer), this.#region);
+    this.#skippedDots = { from: isNew ? 1 : header.lastDot + 1, to: header.lastDot + count };
+    header.context.addRange(writer, this.#skippedDots.from, this.#skippedDots.to);
     header.lastDot += count;
     header.dotTerm = header.term;
   }
@@ -155,6 +162,7 @@ export class OwnLog {
       purge: this.#purge,
       leased: this.#leasedDots,
       skipped: this.#skippedDots,
+      writer: this.#skippedDots && this.#header.writer,
       requires: this.#required,
       global: this.#global,
     };
@@ -209,6 +217,7 @@ export class OwnLog {
  * The number of dots to skip before the next write. Terms without a committed write count too, because their leaders
  * may have left uncommitted ones.
  */
-function dotsToSkip({ term, dotTerm = term }: StateHeader): number {
-  return Math.max(0, term - dotTerm) * skippedDotsMin;
+function dotsToSkip(header: StateHeader): number {
+  const { term, dotTerm = term } = header;
+  return Math.max(Number(nextWriterOf(header) !== lastWriterOf(header)), term - dotTerm) * skippedDotsMin;
 }

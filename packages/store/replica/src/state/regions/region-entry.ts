@@ -1,11 +1,11 @@
-import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
+import { ByteReader, ByteWriter, DecodeError, type ReplicaId } from '@skerry/base';
 import { decodeDot, decodeOperation, encodeDot, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
 import { readList } from '../encoding/fields.ts';
 import { globalMessageLayout, type GlobalMessage } from '../global/messages.ts';
 import { trailingWriteSet, type TxnWriteSet } from './write-set.ts';
 import { noteLayout, type Note } from '../history/note.ts';
 import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
-import { count, list, type Field } from '../encoding/record.ts';
+import { count, list, replica, type Field } from '../encoding/record.ts';
 import { tagged } from '../encoding/tagged.ts';
 import { positionsLayout, type Positions } from './region-record.ts';
 
@@ -23,6 +23,8 @@ export interface EntryFields {
   readonly leased?: readonly number[] | undefined;
   /** The dots of this log that no committed write has (`own-log.ts`). */
   readonly skipped?: SequenceRange | undefined;
+  /** The writer ID of the skipped dots, unless it is the log's ID. Only from cluster version 0.9. */
+  readonly writer?: ReplicaId | undefined;
   /** A region applies the entry only after it has reached these positions in other logs (`retired-logs.ts`). */
   readonly requires?: Positions | undefined;
   /** Only a partition of cluster version 0.8 or later writes this, or commits an entry that has it. */
@@ -51,6 +53,7 @@ const entryFields = tagged<EntryFields>({
   leased: [3, list(count)],
   skipped: [4, rangeLayout],
   global: [5, globalMessageLayout],
+  writer: [6, replica],
   requires: [25, positionsLayout],
 });
 

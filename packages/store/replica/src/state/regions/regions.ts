@@ -23,6 +23,8 @@ import {
 import type { Removal } from './departure-records.ts';
 import { isRemoved, nextRemoval, recordRemoval } from './removals.ts';
 import { recordEarlierLives } from './removed-lives.ts';
+import { areRelated } from './restart-record.ts';
+import { lastWriterOf, requestMerges } from './restarts.ts';
 import { isRetired, retireLogs, reviveLog, withoutRetired } from './retired-logs.ts';
 import { laterPositions } from '../values/tombstones.ts';
 import type { Values } from '../values/values.ts';
@@ -335,10 +337,19 @@ export class Regions {
         const before = known.report?.origin ?? unknownOrigin;
         const state = this.#header.origins.get(before) ?? originState(region);
         if (before !== unknownOrigin) this.#header.origins.set(before, { ...state, ended: true });
+        if (areRelated(before, report.origin)) this.#recordFork(before, { isOwn: false });
       }
     }
     this.#releaseEndedLogs();
     this.#trim(cuts);
+  }
+
+  /** No region may pull the entries of a forked log from here, because it may have the other side of the fork. */
+  #recordFork(log: ReplicaId, fork: { readonly isOwn: boolean }): void {
+    const state = this.#header.origins.get(log);
+    this.#values.log.clear(log);
+    if (state !== undefined) this.#header.origins.set(log, { ...state, first: state.applied + 1, bytes: 0 });
+    requestMerges(this.#header, fork);
   }
 
   /** Raises the stable positions and trims the logs, unless the regions or their logs have changed since they were computed. */
@@ -392,17 +403,21 @@ export class Regions {
 
   /**
    * Ends this region's log and starts a new one. The region was restored from a backup, and may have reused sequence
-   * numbers and dots of the old log.
+   * numbers of the old log, and its dots above `keptDots`. That is null if the log has forked at a recorded restart.
    */
-  beginLog({ ended, at, keptDots }: NextLog): void {
+  beginLog({ ended, at, keptDots }: Omit<NextLog, 'keptDots'> & { readonly keptDots: number | null }): void {
     const header = this.#header;
     const state = header.origins.get(ended);
     if (ended !== header.origin || state === undefined) return;
     this.#values.own.end();
     this.#values.log.clear(ended);
     header.origins.set(ended, originState(this.own, state.applied));
-    this.forgetDots(ended, keptDots);
-    this.#values.startNewLog(at);
+    if (keptDots !== null) this.forgetDots(lastWriterOf(header), keptDots);
+    else {
+      header.setBackAtMs = at.wallMs;
+      this.#recordFork(ended, { isOwn: true });
+    }
+    this.#values.startNewLog(at, keptDots === null);
     this.#values.own.begin(header.origin);
   }
 

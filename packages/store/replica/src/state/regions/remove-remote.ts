@@ -13,6 +13,8 @@ import { commandId, type CommandId } from '../retries/command-id.ts';
 import { storedValueAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { count, list, record, stamp, text } from '../encoding/record.ts';
 import { tagged } from '../encoding/tagged.ts';
+import { areRelated } from './restart-record.ts';
+import { logOfWriter } from './restarts.ts';
 
 /**
  * The second step of a removal: removes the writes that other regions made to the key.
@@ -90,7 +92,7 @@ function isStillApplicable(machine: Machine, key: string, op: Operation): boolea
  * another region.
  */
 export function isLocalWrite({ header, regions, receipts }: Machine, dot: Dot): boolean {
-  if (header.origins.has(dot.replica)) return dot.replica === header.origin;
+  if (header.origins.has(logOfWriter(header, dot.replica))) return areRelated(dot.replica, header.origin);
   if (header.replicaRegions.get(dot.replica) !== regions.own) return false;
   // A quorum-less write has the dot of a node, and only its receipt shows that it was promoted in this incarnation.
   const isFirstIncarnation = [...header.origins].every(

@@ -8,6 +8,7 @@ import { count, decoded, dot, encoded, list, optional, record, text, type Field 
 import { resultLayout, type CommandResult } from '../result.ts';
 import { SharedValues } from './shared-values.ts';
 import { tagged } from '../encoding/tagged.ts';
+import { lastWriterOf } from '../regions/restarts.ts';
 
 /** The first attempt of a write that had an idempotency key. */
 export interface FirstAttempt {
@@ -132,8 +133,8 @@ export class IdempotencyRecords {
     }
     const dotBefore = this.#header.lastDot;
     const result = idempotency.mode === 'mark' ? ({ kind: 'applied', stamp: null } as const) : write();
-    const { origin, lastDot } = this.#header;
-    this.add(idempotency, result, lastDot === dotBefore ? null : { replica: origin, sequence: lastDot });
+    const dot = { replica: lastWriterOf(this.#header), sequence: this.#header.lastDot };
+    this.add(idempotency, result, dot.sequence === dotBefore ? null : dot);
     return result;
   }
 

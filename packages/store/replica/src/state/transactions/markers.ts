@@ -3,6 +3,7 @@ import type { Dot } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import { originOf } from '../regions/region-log.ts';
 import type { Vote } from './cross-partition-txn.ts';
+import { nextWriterOf } from '../regions/restarts.ts';
 
 /**
  * A *marker* is a dot that stands for one partition's part of a transaction. The partition reserves it when it votes, and
@@ -13,7 +14,7 @@ import type { Vote } from './cross-partition-txn.ts';
  * the decision.
  */
 export function nextMarker({ header, partition, crossPartition }: Machine): Dot {
-  const replica = originOf(regionId('markers'), partition, header.origin);
+  const replica = originOf(regionId('markers'), partition, nextWriterOf(header));
   let last = header.context.lastOf(replica);
   for (const { preparation } of crossPartition.prepared.values()) {
     const marker = markerOf(preparation.votes.at(-1));

@@ -22,6 +22,7 @@ import { isAtLeast } from '../upgrades/cluster-version.ts';
 import type { GlobalState } from '../global/global-state.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { encodeConflict, type ConflictRecord } from './ledger.ts';
+import { logOfWriter } from '../regions/restarts.ts';
 
 /** The fields of a conflict that label its metric. The ledger has the details. */
 export interface ConflictCount {
@@ -102,7 +103,7 @@ export class ConflictRecorder {
     const { origins, clusterVersion } = this.#parts.header;
     if (loser.type !== 'register' || loser.value !== null || !isAtLeast(clusterVersion, 9)) return false;
     const parts = [loser, partOf(value, 'register')];
-    return parts.some((part) => part !== null && isBlindTombstone(part) && origins.has(part.dot.replica));
+    return parts.some((part) => part !== null && isBlindTombstone(part) && origins.has(logOfWriter(this.#parts.header, part.dot.replica)));
   }
 
   /** The dot of a single write identifies its region. For other values, only the region of the incoming write is known. */

@@ -79,6 +79,8 @@ import type { ReceiptRecord } from '../offline/receipts.ts';
 import { OwnLog, type EntryPosition } from '../regions/own-log.ts';
 import type { RegionEntry } from '../regions/region-entry.ts';
 import { RegionLog } from '../regions/region-log.ts';
+import { areRelated } from '../regions/restart-record.ts';
+import { logOfWriter, withholdsShares } from '../regions/restarts.ts';
 import { requestComparisons } from '../regions/uncompared.ts';
 import { runsOf, type Run } from './set-runs.ts';
 import { Tombstones } from './tombstones.ts';
@@ -162,12 +164,14 @@ export class Values {
     this.expiry = new ExpiryIndex(parts);
     this.#writerRegion = {
       region: parts.region,
-      isGone: (log) => isGone(log, parts),
+      isOwn: (writer) => areRelated(writer, parts.header.origin),
+      withholdsShares: () => withholdsShares(parts.header),
+      isGone: (writer) => isGone(logOfWriter(parts.header, writer), parts),
       // Anti-entropy can bring a partition its first bounded counter before it has switched to the feature.
-      mayReturn: (log) =>
+      mayReturn: (writer) =>
         (hasRule(parts.header.clusterVersion, 'keepsEvictedShares') ||
           parts.header.features.has(safeEvictionFeature)) &&
-        !isReplaced(log, parts),
+        !isReplaced(logOfWriter(parts.header, writer), parts),
       repeatsDemand: () => hasRule(parts.header.clusterVersion, 'repeatsDemand'),
     };
     this.log = new RegionLog(parts.keys, parts.store);
@@ -453,10 +457,13 @@ export class Values {
   #removeLateWrites(key: string, value: Value): boolean {
     const { header, region } = this.#parts;
     const tombstone = partOf(value, 'register');
-    if (tombstone?.dot.replica !== header.origin || !isBlindTombstone(tombstone)) return false;
+    if (tombstone === null || !areRelated(tombstone.dot.replica, header.origin) || !isBlindTombstone(tombstone))
+      return false;
     if (!isAtLeast(header.clusterVersion, 9)) return false;
     const isLocal = ({ replica }: Dot): boolean =>
-      header.origins.has(replica) ? replica === header.origin : header.replicaRegions.get(replica) === region;
+      header.origins.has(logOfWriter(header, replica))
+        ? areRelated(replica, header.origin)
+        : header.replicaRegions.get(replica) === region;
     const ops = prepareLateRemoval(value, tombstone.stamp, { dot: tombstone.dot, isLocal });
     for (const op of ops) this.writePrepared(key, { ...op, dot: this.own.nextDot() });
     return ops.length > 0;
@@ -504,8 +511,7 @@ export class Values {
   /** Applies what precedes the entry's writes. This and the next three steps are public for the replay of old logs. */
   beginRemote(entry: RegionEntry, at: EntryPosition, region: RegionId): OpenRemoteEntry {
     const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
-    const skipped = entry.fields?.skipped;
-    if (skipped !== undefined) this.#parts.header.context.addRange(at.origin, skipped.from, skipped.to);
+    this.recordSkipped(entry, at.origin);
     const global = entry.fields?.global;
     if (global !== undefined) this.global.apply(global);
     this.publishExpiriesOf(entry.effects);
@@ -514,6 +520,12 @@ export class Values {
     if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
     const leasedDots = leased === undefined ? null : new Set(leased);
     return { entry, at, region, leasedDots, firstChange: this.#changes.length };
+  }
+
+  /** Counts the dots that the entry's writer has skipped as seen. */
+  recordSkipped({ fields }: RegionEntry, origin: ReplicaId): void {
+    if (fields?.skipped !== undefined)
+      this.#parts.header.context.addRange(fields.writer ?? origin, fields.skipped.from, fields.skipped.to);
   }
 
   /** Records what a write shows about its writer, whether or not it takes effect. */
@@ -609,9 +621,9 @@ export class Values {
    * Starts a new, empty region log, because other regions have ended the previous one. The new origin depends on the
    * cluster time, so that a region restored from a backup does not reuse an origin that other regions already know.
    */
-  startNewLog(outSince: Stamp): void {
+  startNewLog(outSince: Stamp, isRelated = false): void {
     const { header } = this.#parts;
-    this.own.startNewLog(`${header.origin}/${stampToText(outSince)}/${header.clusterMs}`);
+    this.own.startNewLog(`${header.origin}/${stampToText(outSince)}/${header.clusterMs}`, isRelated);
     header.lastDot = 0;
   }
 
