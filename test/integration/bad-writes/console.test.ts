@@ -80,7 +80,7 @@ test.each<readonly [string, Change, string]>([
 test('the console names the node for which a restored region waits', () => {
   const waiting = { notReady: awaitsCopies(['a-3']).detail };
   expect(diagnose(clusterOf({ a: 3 }, { 'a-1': waiting, 'a-2': waiting }))).toMatchObject([
-    { severity: 'critical', nextStep: expect.stringContaining('was restored, and waits for a-3') },
+    { severity: 'critical', nextStep: expect.stringContaining('restored or copied, so this node waits for a-3') },
   ]);
 });
 

@@ -9,7 +9,7 @@ import {
   type Storage,
   type StorageEvents,
 } from '@skerry/replica';
-import { openStorage, retireFolder, wasLeftOpen } from '@skerry/storage-lmdb';
+import { directoryIdOf, openStorage, retireFolder, wasLeftOpen } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
 import {
   accessEnabledKey,
@@ -238,6 +238,7 @@ async function startNode(
           isSoleVoter,
           isNewRegion: recovery === 'newRegion',
           applyWatch,
+          directoryId: parts.openStorage === undefined ? directoryIdOf(config.dataFolder) : undefined,
           ...restored,
         },
         storage,

@@ -1,5 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto';
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replicaId, replicaIdMax, type ReplicaId } from '@skerry/base';
 import { StorageCorruptError } from '@skerry/replica';
@@ -55,6 +55,15 @@ export function readIdentityFile(folder: string): StorageIdentity | null {
   const path = join(folder, identityFileName);
   if (!existsSync(path)) return null;
   return parseIdentity(readFileSync(path, 'utf8'), identityFileName);
+}
+
+/**
+ * Differs between a data directory and a copy of its files, but not in a snapshot of its disk. The device is left out, because its
+ * number can change at a reboot.
+ */
+export function directoryIdOf(folder: string): string {
+  const { ino, birthtimeNs } = statSync(join(folder, identityFileName), { bigint: true });
+  return `${ino}/${birthtimeNs}`;
 }
 
 /** Writes the identity file atomically, by syncing a temporary file and renaming it. */

@@ -17,6 +17,7 @@ import { identity } from './identity/option.ts';
 import { idle } from './idle/option.ts';
 import { instances } from './instances/option.ts';
 import { load } from './load/option.ts';
+import { mistakes } from './mistakes/option.ts';
 import type { Plan } from './plan.ts';
 import { repositories } from './repositories/option.ts';
 import { restarts } from './restarts/option.ts';
@@ -52,6 +53,7 @@ export const options: readonly Option[] = [
   restarts,
   guards,
   // The key-value store.
+  mistakes,
   survivors,
   returns,
   lasting,

@@ -10,7 +10,6 @@ import {
   type MachineEvents,
   type RegionEvents,
 } from '@skerry/testing/internal';
-import { BlindWrites } from './faults/blind-writes.ts';
 import { Observer } from './observer.ts';
 import type { Plan } from './plan.ts';
 import { OwnWrites } from './returns/own-writes.ts';
@@ -91,10 +90,7 @@ export class World extends Region {
   firstLife: FirstLife | null = null;
   /** The number of restores after which the nodes started without `--restored`. */
   untoldRestores = 0;
-  /** While this is true, clients start no writes in this region. */
-  isClosed = false;
   readonly #alarms: Shared['alarms'];
-  readonly #blindWrites: BlindWrites;
   readonly #clientNet: SeededRandom;
   readonly #open: Map<RequestHandle, OpenRequest> = new Map();
   #nextHandle = 1;
@@ -119,7 +115,6 @@ export class World extends Region {
     this.inParts = shared.inParts;
     this.evicted = shared.evicted;
     this.#alarms = shared.alarms;
-    this.#blindWrites = new BlindWrites(shared.queue, this.members);
     this.observer = new Observer(plan, shared);
     this.ownWrites = plan.returns === undefined ? null : new OwnWrites();
     this.writers = plan.history === undefined ? null : new Writers(region);
@@ -131,7 +126,6 @@ export class World extends Region {
     if (machine.isSoleSurvivor) this.observer.standsAlone();
     this.observer.starts(machine);
     super.start(machine);
-    this.#blindWrites.started(machine);
   }
 
   override crash(machine: Machine, reset: boolean): void {
@@ -198,7 +192,6 @@ export class World extends Region {
         const onAnswer = (_: number, answer: Answer): void => {
           if (machine.life === life && machine.survivesStep()) this.#answered(machine, handle, answer);
         };
-        this.#blindWrites.received(machine, request);
         const signed = this.writers?.sign(request, keepsAuthor()) ?? request;
         open.nodeHandle = machine.node?.requests.open({ onAnswer }, signed, null);
       });
@@ -215,12 +208,8 @@ export class World extends Region {
       }
   }
 
-  /**
-   * Whether the pending write that the process `label` (`node#incarnation.life`) acknowledged with `receipt` may be lost,
-   * because its data directory has been wiped or because it may have reused a dot.
-   */
-  mayHaveLost(label: string, receipt: string): boolean {
-    if (this.#blindWrites.has(label, receipt)) return true;
+  /** Whether the pending writes of the process `label` (`node#incarnation.life`) may be lost, because its data directory has been wiped. */
+  mayHaveLost(label: string): boolean {
     const [name, rest = ''] = label.split('#');
     return this.machine(name as NodeId).incarnation !== Number.parseInt(rest, 10);
   }
@@ -253,7 +242,6 @@ export class World extends Region {
       return;
     }
     const label = machine.hasOlderDisk ? `${machine.label} (older disk)` : machine.label;
-    this.#blindWrites.answered(machine, open.request, { answer, label });
     const seen = this.plan.others.length > 0 ? (machine.core?.status.seen() ?? null) : null;
     // Streamed responses use a fixed delay, so that they arrive in order, as on a real connection.
     this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>

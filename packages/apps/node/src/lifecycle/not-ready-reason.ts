@@ -43,8 +43,8 @@ export function awaitsCopies(nodes: readonly string[]): NotReadyReason {
   return {
     code: 'NO_LEADER',
     detail:
-      `the region was restored, and waits for ${nodes.join(', ')} in order to elect the newest copy. Start every voter with --restored. ` +
-      'If a voter has no copy, continue with --sole-survivor: see docs/lost-disks.md#restore-data-directories',
+      `the data directory was restored or copied, so this node waits for ${nodes.join(', ')} in order to elect the newest copy. Start every voter. ` +
+      'If a voter is lost for good, continue with --sole-survivor: see docs/lost-disks.md#restore-data-directories',
   };
 }
 

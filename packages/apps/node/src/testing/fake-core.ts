@@ -73,6 +73,7 @@ export class FakeCore implements NodeCoreLike {
     historyConflict: null,
     differingPeers: [],
     restoreAwaits: [],
+    olderDisks: () => ({ awaitedByCopy: [], recoveringFrom: [], setBackAtMs: null, isBehind: false }),
     isRemoved: false,
     isRegionRemoved: false,
     awaitsOtherRegions: false,

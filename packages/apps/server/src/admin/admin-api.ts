@@ -221,6 +221,8 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const why = notSynchronized(options.regions());
     if (mode === 'synced' && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
     if (needsQuorum) requireAnnounced(config.node, options.regions());
+    if (mode === 'synced' && started()?.core.status.olderDisks().isBehind === true)
+      throw new HttpError('NOT_SYNCHRONIZED', 'the region has restarted, and is catching up with the other regions');
     // A lagging or unreachable region does not affect this node's readiness.
     const regions = regionHealth(options.regions());
     return {

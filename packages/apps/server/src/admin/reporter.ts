@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import type { NodeCoreLike } from '@skerry/node';
+import { olderDisksWarnings } from './older-disks.ts';
 import { statusChanges, type StatusSnapshot } from './status-changes.ts';
 import type { StatusPolls } from './status-polls.ts';
 
@@ -26,6 +27,7 @@ export function statusSnapshotOf(status: StatusSnapshot['status'], core: NodeCor
     catchUps,
     differingPeers: core?.status.differingPeers ?? [],
     restoreAwaits: core?.status.restoreAwaits ?? [],
+    olderDisks: core === null ? [] : olderDisksWarnings(status.region, core.status.olderDisks(), Date.now()),
   };
 }
 

@@ -40,6 +40,7 @@ const facts = ({
       ...(state === 'up' && { indirect }),
     })),
     diskWaitsMs,
+    olderDisks: [],
     conflictsDropped,
     outOfService,
     mismatches,
@@ -64,7 +65,7 @@ describe('the log of status changes', () => {
       expect.stringMatching(/^warn: not ready: .* waits for c in order/),
     ]);
     expect(told(waiting, waiting)).toEqual([]);
-    expect(told(waiting, facts())).toEqual(['info: the restored region waits for no further node']);
+    expect(told(waiting, facts())).toEqual(['info: the restored or copied node waits for no further node']);
   });
 
   test('reports once that housekeeping is stalled, with the error code, and once that it has recovered', () => {

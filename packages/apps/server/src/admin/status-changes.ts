@@ -1,4 +1,4 @@
-import { awaitsCopies } from '@skerry/node';
+import { awaitsCopies, type Warning } from '@skerry/node';
 import type {
   CatchUp,
   HousekeepingStall,
@@ -26,6 +26,7 @@ export interface StatusSnapshot {
   readonly catchUps: readonly CatchUp[];
   readonly differingPeers: readonly string[];
   readonly restoreAwaits: readonly string[];
+  readonly olderDisks: readonly Warning[];
 }
 
 /** A log message about a change. */
@@ -47,6 +48,9 @@ export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): Stat
     ...serviceChanges(before.outOfService, now),
     ...mismatchChanges(before.mismatches, now),
     ...historyChanges(before, now),
+    ...now.olderDisks
+      .filter(({ what }) => !before.olderDisks.some((one) => one.what === what))
+      .map(({ what, todo }): StatusChange => ({ level: 'warn', text: `${what} ${todo}` })),
     ...quorumChanges(before.status, now.status),
     ...leaderChanges(before.status, now.status),
     ...memberChanges(before.status, now.status),
@@ -94,7 +98,7 @@ function historyChanges(
   if (restoreAwaits.join() === before.restoreAwaits.join()) return changes;
   if (restoreAwaits.length > 0)
     return [...changes, { level: 'warn', text: `not ready: ${awaitsCopies(restoreAwaits).detail}` }];
-  return [...changes, { level: 'info', text: 'the restored region waits for no further node' }];
+  return [...changes, { level: 'info', text: 'the restored or copied node waits for no further node' }];
 }
 
 /** One message when an exchange has lasted, and one when that exchange ends. */

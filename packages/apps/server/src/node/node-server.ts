@@ -257,7 +257,7 @@ export class NodeServer {
     this.#bootstrapCheck?.stop();
     this.#isJoining = onCaughtUp !== null;
     const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#node.core);
-    logStatusChanges({ ...snapshot(), restoreAwaits: [] }, snapshot, { log, polls: this.#polls });
+    logStatusChanges({ ...snapshot(), restoreAwaits: [], olderDisks: [] }, snapshot, { log, polls: this.#polls });
     const loop = this.#node.attach(core, {
       send: (to, messages) => this.#mesh?.send(to, messages),
       link: (effects) => this.#links?.performEffects(effects),

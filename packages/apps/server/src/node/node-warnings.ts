@@ -4,6 +4,7 @@ import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { differingPeersWarnings } from '../admin/differing-peers.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { mismatchWarnings } from '../admin/mismatch-warning.ts';
+import { olderDisksWarnings } from '../admin/older-disks.ts';
 import { outOfServiceWarning } from '../admin/out-of-service.ts';
 import { spaceWarnings } from '../admin/space.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
@@ -37,6 +38,7 @@ export function nodeWarnings(
     ...(core === null ? [] : spaceWarnings(config, core.status.spaceStatus())),
     ...mismatchWarnings(config.node, core?.status.mismatches() ?? []),
     ...differingPeersWarnings(config.node, core?.status.differingPeers ?? []),
+    ...(core === null ? [] : olderDisksWarnings(config.region, core.status.olderDisks(), access.nowMs())),
     ...(core?.status.placementWarnings() ?? []),
     ...(core?.status.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(core === null ? [] : clockWarnings(config.node, core.status.clockStatus())),

@@ -56,7 +56,9 @@ export class IssuedDots {
   #checkKnown(): boolean {
     if (this.#isKnown) return true;
     const { regionState } = this.#replicas[0] as OfflineContext;
-    const isHeard = this.#members().every(({ node }) => node === this.#nodeContext.options.node || this.#heard.has(node));
+    const isHeard = this.#members().every(
+      ({ node }) => node === this.#nodeContext.options.node || this.#heard.has(node),
+    );
     const isConfirmed = ({ state: { header } }: OfflineContext): boolean =>
       (header.restarts?.unconfirmed.length ?? 0) === 0 && header.unmerged?.isOwn !== true;
     const isAlone = regionState.otherRegions({ withEvicted: true }).length === 0;

@@ -147,7 +147,12 @@ export class RegionLinks {
     this.#lostLogs = new LostLogs(replica, heartbeats, logReceiver);
     this.#returning = new ReturningRegions(replica, send);
     const { antiEntropy } = this;
-    this.restarts = new RestartChecks(replica, { copies: beats.copies, logReceiver, antiEntropy, returning: this.#returning });
+    this.restarts = new RestartChecks(replica, {
+      copies: beats.copies,
+      logReceiver,
+      antiEntropy,
+      returning: this.#returning,
+    });
     this.#publisher = new LogPublisher(replica, () => this.#returning.markLogSent());
     this.#earlierIncarnations = new EarlierIncarnations(replica);
   }
@@ -437,6 +442,14 @@ export class RegionLinks {
       const positions = this.heartbeats.of(region)?.firstPositions;
       return positions !== undefined && [...positions].every(([origin, last]) => regions.applied(origin) >= last);
     });
+  }
+
+  hasCaughtUpWith(region: RegionId): boolean {
+    const positions = this.heartbeats.of(region)?.firstPositions;
+    return (
+      positions !== undefined &&
+      [...positions].every(([origin, last]) => this.#replica.state.regions.applied(origin) >= last)
+    );
   }
 
   status(record: RegionRecord): RegionStatus['partitions'][number] {

@@ -169,3 +169,38 @@ it('a node that starts with the flag in a working region follows its leader', ()
   startRestored(world, 'n4');
   expectRestored(world);
 });
+
+it('I4: a copied directory helps to elect no leader that lacks an acknowledged write, however long it waits', () => {
+  const world = started();
+  const older = copiesOf(world, 'n2');
+  world.crash('n3');
+  write(world, 'n1', 'k');
+  putBack(world, older);
+  world.start('n2', { directoryId: 'copy' });
+  world.start('n3');
+  world.skip(60_000);
+  world.run(2_000);
+  world.crash('n2');
+  world.start('n2', { directoryId: 'copy' });
+  world.run(2_000);
+  expect([world.leader(0), world.core('n2').status.restoreAwaits]).toEqual([null, ['n1']]);
+  world.start('n1');
+  expectRestored(world);
+  // The directory is no longer a copy once it has caught up.
+  world.crash('n1');
+  world.crash('n2');
+  world.start('n2', { directoryId: 'copy' });
+  expectRestored(world);
+});
+
+it('a majority of copied directories elects a leader after a minute without the other voter', () => {
+  const world = started();
+  write(world, 'n1', 'k');
+  putBack(world, copiesOf(world, 'n1', 'n2'));
+  for (const name of ['n1', 'n2']) world.start(name, { directoryId: 'copy' });
+  world.skip(55_000);
+  world.run(2_000);
+  expect(world.leader(0)).toBeNull();
+  world.skip(5_000);
+  expectRestored(world);
+});

@@ -27,6 +27,7 @@ import type { VotingRegions } from '../regions/voters/voting-regions.ts';
 import type { HousekeepingStall } from '../leader/housekeeping-monitor.ts';
 import type { Replica } from '../replica.ts';
 import type { Clocks } from '../node/timing/clocks.ts';
+import { OlderDisksReport, type OlderDisksStatus } from './older-disks.ts';
 import type { ClockJump } from '../node/timing/steady-clock.ts';
 
 export interface ClockStatus {
@@ -50,6 +51,7 @@ interface CoreStatusParts extends RequestRouterParts {
 export class CoreStatus {
   readonly #nodeContext: NodeContext;
   readonly #parts: CoreStatusParts;
+  readonly #olderDisks: OlderDisksReport = new OlderDisksReport();
 
   constructor(nodeContext: NodeContext, parts: CoreStatusParts) {
     this.#nodeContext = nodeContext;
@@ -184,7 +186,11 @@ export class CoreStatus {
     return this.#parts.historyGuard.differingPeers;
   }
 
-  /** The nodes for which this restored node waits before it takes part in elections. */
+  olderDisks(): OlderDisksStatus {
+    return this.#olderDisks.statusOf(this.#parts.places.hosted);
+  }
+
+  /** The nodes for which this restored or copied node waits before it takes part in elections. */
   get restoreAwaits(): readonly NodeId[] {
     return this.#parts.restoreWait.awaitedNodes;
   }

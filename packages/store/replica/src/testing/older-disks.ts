@@ -32,7 +32,7 @@ export function snapshotOf(world: RegionsWorld): (kind?: 'snapshot' | 'copy') =>
 /** Makes each call, and fails unless it has taken effect. */
 export function write(world: RegionsWorld, region: string, ...operations: readonly Operation[]): void {
   for (const operation of operations) {
-    const answer = world.ask(region, operation, { timeoutMs: null });
+    const answer = world.ask(region, operation, { timeoutMs: null, client: `writer at ${world.nowMs}` });
     if (answer.kind === 'error' || ('valid' in answer && !answer.valid))
       throw new Error(`${JSON.stringify(operation)} has failed: ${JSON.stringify(answer)}`);
   }

@@ -198,7 +198,10 @@ export class World {
     return this.#machine(name).core !== null;
   }
 
-  start(name: string, { join = false, alone = false, restoredAs, hasFrontEnd = false, directoryId = 'original' }: StartOptions = {}): void {
+  start(
+    name: string,
+    { join = false, alone = false, restoredAs, hasFrontEnd = false, directoryId = 'original' }: StartOptions = {},
+  ): void {
     const machine = this.#machine(name);
     const voters = this.names.slice(0, this.#options.votersAtStart ?? this.names.length);
     machine.core = new NodeCore(

@@ -257,7 +257,7 @@ export class Client implements Caller {
       return this.load.onAnomaly('answer', `a quorum-less write returned ${JSON.stringify(answer)}`);
     this.load.journal.accepted(entry, answer.version);
     if (answer.valid && w > 1) this.load.world.sometimes.saw('w copies');
-    if (this.load.world.mayHaveLost(entry.label ?? '', answer.receipt)) entry.forsaken = true;
+    if (this.load.world.mayHaveLost(entry.label ?? '')) entry.forsaken = true;
     this.wrote(answer.receipt, () => entry.forsaken || entry.receipt !== null);
     awaitEntry(this, entry, answer.receipt);
   }

@@ -156,7 +156,7 @@ function write(
     if (answer.receipt === undefined && ['set', 'map', 'flag'].includes(action.type)) return;
     if (answer.receipt === undefined)
       return load.onAnomaly('answer', `a quorum-less update returned ${JSON.stringify(answer)}`);
-    if (world.mayHaveLost(end.label, answer.receipt)) update.forsaken = true;
+    if (world.mayHaveLost(end.label)) update.forsaken = true;
     client.wrote(answer.receipt, () => update.forsaken || update.receipt !== null);
     settle(client, update, { receipt: answer.receipt, fenced: end.fenced });
   });

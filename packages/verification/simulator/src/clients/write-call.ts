@@ -63,8 +63,7 @@ export class WriteCall {
     this.#startMs = options.world.queue.nowMs;
     this.#ticket = `${options.world.region}:${partition}:${options.id.client}:${options.id.sequence}`;
     this.#life = options.world.firstLife;
-    if (options.world.isClosed) options.world.queue.after(1, () => this.#end({ kind: 'noEffect' }));
-    else this.#attempt(options.timeoutMs);
+    this.#attempt(options.timeoutMs);
   }
 
   get #isQuorumless(): boolean {

@@ -172,7 +172,7 @@ export class Calls {
     } as const;
     if (receipt === undefined) return applied;
     const life = world.firstLife;
-    const isLost = (): boolean => world.firstLife !== life || world.mayHaveLost(end.label, receipt);
+    const isLost = (): boolean => world.firstLife !== life || world.mayHaveLost(end.label);
     for (;;) {
       const reply = await this.requests.read({ world }, { kind: 'receipt', receipt, wait: true }, isLost);
       const state = reply === null ? 'unknown' : expectKind('receipt', reply.answer).state;

@@ -17,7 +17,6 @@ export const deadlines: Option = {
   chance: 0.08,
   cannotTolerate: {
     lateRegions: 'an expired value is not kept for a region that is still unknown',
-    unsafeRestore: 'a region that is restored without --restored reuses the dots to which renewals are bound',
   },
   shape,
   draw,

@@ -25,3 +25,12 @@ export function loseDisks(world: World, backup: Disks | null): void {
     machine.isRestored = backup !== null;
   }
 }
+
+/** True if a backup that is taken now is safe without `--restored`. That needs the cluster version 0.9, and a region that knows another. */
+export function checksRestarts({ machines, members }: World): boolean {
+  const replicas = [...members].flatMap((name) => machines.get(name)?.core?.replicasForTests ?? []);
+  return (
+    replicas.length > 0 &&
+    replicas.every(({ state: { header } }) => header.clusterVersion.release >= 9 && header.regions.size > 0)
+  );
+}

@@ -1,14 +1,13 @@
 import type { Journal } from '../clients/journal.ts';
 import { Watchers } from '../clients/watchers.ts';
 import type { Run, Workload } from '../framework/option.ts';
-import { sleep, until } from '../framework/time.ts';
+import { sleep } from '../framework/time.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { judge } from './judge.ts';
 
 /** How long clients keep running in a restored region after it admits them again. */
-const afterOpeningMs = 1_500;
-const closedMsMax = 60_000;
+const afterRestoreMs = 1_500;
 
 /** The part of a run that all workloads of the journal share: the watchers, the end of the calls, and the checkers. */
 export class JournalChecks implements Workload {
@@ -29,13 +28,10 @@ export class JournalChecks implements Workload {
     this.#watchers = new Watchers(this.#run.system, this.#run.random);
   }
 
-  /** Ends the calls. A region that was restored late, or is still closed, receives some first. */
+  /** Ends the calls. A region that was restored late receives some first. */
   async finish(): Promise<void> {
     const { system, counts } = this.#run;
-    if (system.worlds.some(({ firstLife }) => firstLife !== null)) {
-      await until(system, () => !system.worlds.some(({ isClosed }) => isClosed), closedMsMax);
-      await sleep(system, afterOpeningMs);
-    }
+    if (system.worlds.some(({ firstLife }) => firstLife !== null)) await sleep(system, afterRestoreMs);
     counts.stopped = true;
   }
 

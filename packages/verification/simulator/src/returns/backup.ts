@@ -1,19 +1,16 @@
 import { randomChance, randomInt, type ReplicaId, type SeededRandom } from '@skerry/base';
 import { storedConflicts, storedPartitions, type StorageReader, type StorageRecord } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
-import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
+import { checksRestarts, recordsOf } from '../faults/lost-disks.ts';
 import { MemberFaults } from '../faults/member-faults.ts';
 import { headerFacts, type HeaderFacts } from '../state-header.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
-const lookEveryMs = 100;
-
 export interface BackupOptions {
   readonly world: World;
   readonly journal: Journal;
-  readonly counts: Counts;
   readonly random: SeededRandom;
   /** Only the disk of this node is kept, so it returns as a stale sole survivor. Null: all disks are kept. */
   readonly survivor: Machine | null;
@@ -41,15 +38,15 @@ export class Backup {
   readonly #disks: ReadonlyMap<Machine, readonly StorageRecord[]>;
   /** The number of entries of each log that the backup contains, by partition and log. A split continues a log in both halves. */
   readonly #kept: Map<string, number> = new Map();
+  readonly #checksRestarts: boolean;
 
   constructor(system: System, options: BackupOptions) {
     this.#system = system;
     this.#options = options;
     const { machines, trace, region } = options.world;
     trace.line(`backup of ${region}`);
+    this.#checksRestarts = checksRestarts(options.world);
     const saved = options.survivor === null ? [...machines.values()] : [options.survivor];
-    const recordsOf = ({ storage }: Machine): StorageRecord[] =>
-      Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
     this.#disks = new Map(Array.from(machines.values(), (one) => [one, saved.includes(one) ? recordsOf(one) : []]));
     for (const { storage } of saved) {
       for (const { partition, positions } of headersOn(storage))
@@ -58,13 +55,9 @@ export class Backup {
     }
   }
 
-  /**
-   * Restarts all nodes from the backup's disks. Usually the nodes get `--restored`, and clients resume immediately. If
-   * other regions have everything that this region ever wrote, it may instead have to detect the restore itself.
-   * Clients are then kept out until it has caught up, as docs/lost-disks.md requires.
-   */
+  /** Restarts all nodes from the backup's disks, with or without `--restored`. Clients resume immediately. */
   restore(): void {
-    const { world, journal, counts, random, survivor } = this.#options;
+    const { world, journal, random, survivor } = this.#options;
     const { queue, sometimes, evicted } = this.#system;
     world.trace.line(`${world.region} is put back`);
     evicted.add(world.region);
@@ -73,14 +66,13 @@ export class Backup {
       return storedPartitions(machine.storage).flatMap((one) => [...storedConflicts(view, one, '')]);
     });
     world.putBack(this.#disks, { position: journal.position, ledger });
-    const isAllReplicated = world.ownWrites?.isAllWithin((partition, origin) => this.#heldByOthers(partition, origin));
     const isTold =
-      world.plan.returns?.restore?.mayBeUntold !== true || isAllReplicated !== true || randomChance(random, 0.3);
+      world.plan.returns?.restore?.mayBeUntold !== true || !this.#checksRestarts || randomChance(random, 0.3);
     world.ownWrites?.putBack(({ partition, origin, key }) =>
       Math.max(this.#keptOf(partition, origin), this.#heldByOthers(partition, origin, key)),
     );
     for (const entry of journal.entries) entry.forsaken ||= entry.region === world.index && entry.receipt === null;
-    this.#forsakeUpdates(isTold);
+    this.#forsakeUpdates();
     if (survivor !== null) {
       if (
         world.ownWrites?.all.some(
@@ -96,11 +88,7 @@ export class Backup {
       queue.after(randomInt(random, 1, 500), () => {
         if (!machine.isUp) world.start(machine);
       });
-    if (isTold) return;
-    world.untoldRestores++;
-    world.isClosed = true;
-    counts.open++;
-    this.#openWhenLevel();
+    if (!isTold) world.untoldRestores++;
   }
 
   /**
@@ -108,9 +96,9 @@ export class Backup {
    * region has, but it does not check counters. For each such increment, one acknowledged update of the same amount
    * therefore stays required.
    */
-  #forsakeUpdates(isTold: boolean): void {
+  #forsakeUpdates(): void {
     const { world, journal } = this.#options;
-    const kept = (isTold ? (world.ownWrites?.all ?? []) : []).flatMap(({ key, op: { body }, isSure }) =>
+    const kept = (world.ownWrites?.all ?? []).flatMap(({ key, op: { body }, isSure }) =>
       isSure && body.type === 'counter' && body.action === 'add' ? [`${key} ${body.amount}`] : [],
     );
     for (const update of journal.updates) {
@@ -136,35 +124,5 @@ export class Backup {
     const states = machines.flatMap(({ core }) => core?.replicasForTests[partition]?.state ?? []);
     const owners = states.filter((state) => key === undefined || state.owns(key));
     return Math.max(0, ...owners.map(({ regions }) => regions.applied(origin)));
-  }
-
-  #openWhenLevel(): void {
-    const { world, counts } = this.#options;
-    world.queue.after(lookEveryMs, () => {
-      if (!this.#isLevel()) return this.#openWhenLevel();
-      world.trace.line(`${world.region} takes clients again`);
-      world.isClosed = false;
-      world.ownWrites?.doubtDotsGivenTwice();
-      counts.open--;
-    });
-  }
-
-  /**
-   * Returns true if all nodes of the restored region see all other regions as up, and have recovered every entry of its
-   * own logs from them.
-   */
-  #isLevel(): boolean {
-    const { worlds, machines } = this.#system;
-    const { region } = this.#options.world;
-    return [...this.#disks.keys()].every(({ core }) => {
-      if (core?.status.regions().filter(({ state }) => state === 'up').length !== worlds.length - 1) return false;
-      return core.replicasForTests.every(({ id, state }) =>
-        machines.every((other) =>
-          other.core?.replicasForTests[id]?.state.regions
-            .list()
-            .every((log) => log.region !== region || log.applied <= state.regions.applied(log.origin)),
-        ),
-      );
-    });
   }
 }

@@ -1,5 +1,5 @@
-import { replicaId, type ReplicaId } from '@skerry/base';
-import { dotToText, stampToText, type Operation } from '@skerry/crdt';
+import type { ReplicaId } from '@skerry/base';
+import type { Operation } from '@skerry/crdt';
 import { decodeRegionEntry } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 
@@ -12,10 +12,7 @@ export interface OwnWrite {
   readonly partition: number;
   readonly origin: ReplicaId;
   readonly number: number;
-  /**
-   * False if the write may be lost: its region was restored to an earlier point and no other region was known to have
-   * it, or its dot was assigned twice.
-   */
+  /** False if the write may be lost: its region was restored to an earlier point, and no other region was known to have it. */
   isSure: boolean;
 }
 
@@ -63,27 +60,6 @@ export class OwnWrites {
       for (const { key, op } of decodeRegionEntry(entry.slice()).effects)
         this.all.push({ key, op, partition, origin, number, isSure: true });
     }
-  }
-
-  /**
-   * Marks writes that share a dot as possibly lost (docs/lost-disks.md). A region that was restored without
-   * `--restored` can reuse a dot before it detects the restore, for example when a lease expires.
-   */
-  doubtDotsGivenTwice(): void {
-    const stamps = new Map<string, Set<string>>();
-    const nameOf = ({ partition, op }: OwnWrite): string => `${partition}/${dotToText(op.dot)}`;
-    const ofLogs = this.all.filter(({ op, origin }) => op.dot.replica === origin);
-    for (const write of ofLogs)
-      stamps.set(nameOf(write), (stamps.get(nameOf(write)) ?? new Set()).add(stampToText(write.op.stamp)));
-    for (const write of ofLogs) write.isSure &&= stamps.get(nameOf(write))?.size === 1;
-  }
-
-  /** Returns true if no log has more entries than `lengthOf` returns for it. */
-  isAllWithin(lengthOf: (partition: number, origin: ReplicaId) => number): boolean {
-    return [...this.#read].every(([log, count]) => {
-      const [partition = 0, origin = 0] = log.split('/').map(Number);
-      return count <= lengthOf(partition, replicaId(origin));
-    });
   }
 
   /**

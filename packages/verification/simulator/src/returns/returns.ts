@@ -15,7 +15,7 @@ export function startReturns({ system, journal, counts, random }: Run): void {
     if (queue.nowMs > restore.atMs) return;
     if (!hasBegun(world)) return queue.after(100, backUp);
     const survivor = restore.isSurvivor === true ? randomPick(random, [...world.machines.values()]) : null;
-    const backup = new Backup(system, { world, journal, counts, random, survivor });
+    const backup = new Backup(system, { world, journal, random, survivor });
     queue.at(restore.atMs, () => {
       backup.restore();
       operators.introduceAgain(world);

@@ -106,6 +106,8 @@ export class Machine {
   isRestored = false;
   /** True from the return of an older copy of the disk until the next wipe. */
   hasOlderDisk = false;
+  /** Counts how often the files of the data directory were replaced by copies, which a node can notice. */
+  copyCount = 0;
   readonly incarnations: Incarnations = new Incarnations();
   readonly #options: MachineOptions;
   #process: NodeProcess | null = null;
@@ -278,6 +280,7 @@ export class Machine {
       replica: replicaId(this.replicaNumber),
       bootstrap: this.bootstrap,
       isSoleVoter: this.isSoleSurvivor,
+      directoryId: String(this.copyCount),
       ...(this.isRestored && { restoredAs: replicaId(this.replicaNumber + 100 * (50 + this.life)) }),
       regions: settings.regions.map((region) => ({ region, urls: [`ws://${region}`] })),
       urls: urlsOf(this.name),

@@ -22,6 +22,8 @@ export interface DoubtedReplica {
 export class DiskDoubts {
   /** True if the region had no log when this process started, so that its disk cannot have lost anything. */
   isNewDisk = false;
+  /** When the last doubt of this process first ended, or null before that. */
+  clearedAtMs: number | null = null;
   readonly #nodeContext: NodeContext;
   readonly #replicas: readonly DoubtedReplica[];
   /** The partitions in doubt, each with the index that it must apply, once a leader has shown that. */
@@ -75,7 +77,8 @@ export class DiskDoubts {
     if (isInDoubt === this.#doubted.has(id)) return;
     if (isInDoubt) this.#doubted.set(id, null);
     else this.#doubted.delete(id);
-    if (this.#isCopy && this.isCleared) this.#acceptDirectory();
+    if (this.isCleared) this.clearedAtMs ??= this.#nodeContext.now.monoMs;
+    if (this.isCleared && this.#isCopy) this.#acceptDirectory();
     for (const peer of this.#nodeContext.connected) this.peerUp(peer);
   }
 

@@ -68,6 +68,9 @@ export class LastingRefusals {
       const { firstMs = monoMs, lastMs = monoMs, endMs = 0, address = addressIn(shown.peerUrl) } = known ?? {};
       const nextEndMs = Math.max(endMs, monoMs + Math.max(endedAfterMsMin, 4 * (monoMs - lastMs)));
       this.#attempts.set(key, { region, reason, address, firstMs, lastMs: monoMs, endMs: nextEndMs });
+      // The other side logs the reason, which would be false for a region that has only started a new life.
+      if ((reason === 'duplicate' || reason === 'replaced') && monoMs - firstMs <= reportAfterMs)
+        return refusals.pending;
     }
     return refusals[reason];
   }

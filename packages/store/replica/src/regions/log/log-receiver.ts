@@ -78,11 +78,7 @@ export class LogReceiver {
   readonly #slab: Slab = new Slab();
   readonly #batcher: Batcher = new Batcher(batchPolicies.fromRegion);
 
-  constructor(
-    replica: ReplicaContext,
-    heartbeats: RegionHeartbeats,
-    { send, linkLogOf }: ReceiverParts,
-  ) {
+  constructor(replica: ReplicaContext, heartbeats: RegionHeartbeats, { send, linkLogOf }: ReceiverParts) {
     this.#replica = replica;
     this.#heartbeats = heartbeats;
     this.#send = send;
@@ -133,7 +129,8 @@ export class LogReceiver {
   #unsubscribe(source: Source): void {
     const { subscription: origin, region } = source;
     const { link } = this.#replica.nodeContext;
-    if (origin !== null) link.subscribe({ partition: linkNumberOf(this.#replica), origin: { origin, region }, from: null });
+    if (origin !== null)
+      link.subscribe({ partition: linkNumberOf(this.#replica), origin: { origin, region }, from: null });
     source.subscription = null;
   }
 

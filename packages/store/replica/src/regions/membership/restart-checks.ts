@@ -1,7 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { ReplicaContext } from '../../group/replica-context.ts';
 import type { Restart } from '../../state/regions/restart-record.ts';
-import { regionsToRecoverFrom } from '../../state/regions/restarts.ts';
 import type { AntiEntropy } from '../anti-entropy/anti-entropy.ts';
 import type { BeatCopies } from '../beats/beat-copies.ts';
 import type { RestartVerdicts } from '../frames/beat-message.ts';
@@ -54,13 +53,8 @@ export class RestartChecks {
     return restarts === undefined || restarts.unconfirmed.length === 0 || this.#hasSent(region, 'confirmed');
   }
 
-  /** True if this partition knows that it has lost writes, and has not recovered them from all regions. */
-  get isSetBack(): boolean {
-    const { header } = this.#replica.state;
-    return regionsToRecoverFrom(header).length > 0 || this.#isForked;
-  }
-
-  get #isForked(): boolean {
+  /** True if another region has reported writes of this one that this partition has lost. */
+  get isForked(): boolean {
     const { restarts, regions } = this.#replica.state.header;
     if (restarts === undefined || restarts.unconfirmed.length === 0) return false;
     return [...regions.keys()].some((region) => this.#hasSent(region, 'forked'));
@@ -68,7 +62,9 @@ export class RestartChecks {
 
   #hasSent(region: RegionId, verdict: keyof RestartVerdicts): boolean {
     const { restarts } = this.#replica.state.header;
-    return restarts !== undefined && this.#parts.copies.of(region)?.items.verdicts?.[verdict].includes(restarts.id) === true;
+    return (
+      restarts !== undefined && this.#parts.copies.of(region)?.items.verdicts?.[verdict].includes(restarts.id) === true
+    );
   }
 
   /** Call it for each beat, once the log receiver has seen it. */
@@ -81,10 +77,17 @@ export class RestartChecks {
       const received = this.#parts.logReceiver.lastReceived(copy.heartbeat.origin);
       const check = { id: restarts.id, received, isCurrent: false };
       this.#checks.set(from, check);
-      this.#replica.linearize({ isOpen: () => this.#checks.get(from) === check, serve: () => (check.isCurrent = true) });
+      this.#replica.linearize({
+        isOpen: () => this.#checks.get(from) === check,
+        serve: () => (check.isCurrent = true),
+      });
     }
     const { unmerged } = state.header;
-    if (unmerged?.regions.includes(from) === true && state.regions.isActive(from) && this.#parts.antiEntropy.begin(from)) {
+    if (
+      unmerged?.regions.includes(from) === true &&
+      state.regions.isActive(from) &&
+      this.#parts.antiEntropy.begin(from)
+    ) {
       this.#merging.set(from, unmerged.index);
       nodeContext.schedule.markBusy(this.#replica.id);
     }
@@ -126,7 +129,7 @@ export class RestartChecks {
     const { state, regionState, proposals, nodeContext } = this.#replica;
     const { restarts, origin } = state.header;
     if (restarts === undefined || restarts.unconfirmed.length === 0) return;
-    if (this.#isForked) return this.#parts.returning.endLog(origin);
+    if (this.isForked) return this.#parts.returning.endLog(origin);
     const silent = this.#otherRegions().filter((region) => !this.#hasSent(region, 'confirmed'));
     const isByAll = silent.length === 0;
     const freesShares = restarts.isCopy && silent.every((region) => regionState.regions.get(region)?.evicted === true);

@@ -1,6 +1,7 @@
 import type { Operation } from '@skerry/api';
 import { regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
+import { viewOf } from '../../state/values/view.ts';
 import { connectOnly, del, evict, header, update } from '../../testing/evictions.ts';
 import { finalizedRegions, settle, snapshotOf, write } from '../../testing/older-disks.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
@@ -28,7 +29,10 @@ const takes = (world: RegionsWorld, amount: number): boolean => {
 };
 const isRecovered = (world: RegionsWorld): boolean =>
   world.regions.every((region) =>
-    world.world(region).core('n1').replicasForTests.every(({ state: { header: one } }) => one.unmerged === undefined),
+    world
+      .world(region)
+      .core('n1')
+      .replicasForTests.every(({ state: { header: one } }) => one.unmerged === undefined),
   );
 
 function recover(world: RegionsWorld): void {
@@ -175,7 +179,7 @@ describe('I40: a region that starts from older disks without a flag', () => {
   it('deletes no value whose later deadline it has lost', () => {
     const world = finalizedRegions({ nodes: [1, 1], partitionCount: 2 });
     const expiring = (inMs: number): Operation =>
-      ({ ...set('session', '1'), expiry: { kind: 'at', atMs: 1_700_000_000_000 + world.nowMs + inMs } }) as Operation;
+      ({ ...set('session', '1'), expiry: { kind: 'in', ms: inMs } }) as Operation;
     write(world, 'r1', expiring(4_000));
     settle(world);
     const restore = snapshotOf(world);
@@ -313,16 +317,28 @@ describe('a region that restarts on its own disks', () => {
       world.startRegion('r1');
       write(world, 'r1', ...writesOf('daily', 1).slice(0, 4), alone(take('stock', 2)), alone(supply('stock', 1)));
       write(world, 'r1', update('flag', { type: 'flag', action: day % 2 === 1 ? 'enable' : 'disable' }));
+      write(
+        world,
+        'r1',
+        update('doc', { type: 'document', action: 'change', bytes: utf8Encode(`change ${day}`), operations: 1 }),
+      );
       write(world, 'r1', del('multi'), sibling(String(day)), { kind: 'leaseKeepAlive', lease: 'l', key: 'lock' });
     }
     expect(writersOf(world, 'r1')).toBeLessThanOrEqual(before + 365 + 1);
     world.heal();
     world.until(() => header(world, 'r1').restarts?.unconfirmed.length === 0, 20_000, 'the confirmation');
     settle(world);
-    const read = (key: string): unknown => world.ask('r2', { kind: 'read', key, type: null, consistent: true });
-    expect(read('count')).toMatchObject({ view: { total: '365' } });
-    expect(read('stock')).toMatchObject({ view: { total: '1635' } });
-    expect(read('flag')).toMatchObject({ view: { enabled: true } });
+    const shown = (key: string): unknown =>
+      viewOf(world.world('r2').core('n1').replicasForTests[0]!.state.read(key)!.value);
+    expect(['count', 'stock', 'flag', 'multi', 'set', 'map', 'doc'].map(shown)).toMatchObject([
+      { total: '365' },
+      { total: '1635' },
+      { enabled: true },
+      { values: [utf8Encode('365')] },
+      { elements: [utf8Encode('daily')] },
+      { fields: utf8Encode('{"daily":1}') },
+      { operations: 365 },
+    ]);
     expect(header(world, 'r1')).toMatchObject({ origin, voters });
     expect(header(world, 'r2').regions.get(regionId('r1'))?.report?.origin).toBe(origin);
     write(world, 'r1', { kind: 'leaseKeepAlive', lease: 'l', key: 'lock' });

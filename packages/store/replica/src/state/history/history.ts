@@ -118,7 +118,8 @@ export class History {
     const stamp = valueVersion(record.value);
     // Only the region that wrote the value has its lease.
     const isLeased =
-      record.lease !== null || (!areRelated(part.dot.replica, this.#header.origin) && leaseOriginOf(key, record) !== null);
+      record.lease !== null ||
+      (!areRelated(part.dot.replica, this.#header.origin) && leaseOriginOf(key, record) !== null);
     const hasRevisions = revisions !== undefined && revisions.modRevision >= baseRevision;
     return {
       modRevision: hasRevisions ? revisions.modRevision : baseRevision,

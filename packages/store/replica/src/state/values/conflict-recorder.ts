@@ -103,7 +103,10 @@ export class ConflictRecorder {
     const { origins, clusterVersion } = this.#parts.header;
     if (loser.type !== 'register' || loser.value !== null || !isAtLeast(clusterVersion, 9)) return false;
     const parts = [loser, partOf(value, 'register')];
-    return parts.some((part) => part !== null && isBlindTombstone(part) && origins.has(logOfWriter(this.#parts.header, part.dot.replica)));
+    return parts.some(
+      (part) =>
+        part !== null && isBlindTombstone(part) && origins.has(logOfWriter(this.#parts.header, part.dot.replica)),
+    );
   }
 
   /** The dot of a single write identifies its region. For other values, only the region of the incoming write is known. */
