@@ -62,7 +62,7 @@ export const metricGroups: readonly MetricGroup[] = [
       members_dead: 'Members that gossip reports as dead.',
       peers_connected: 'Connected nodes of this region.',
       peers_conflicting: "Connected nodes that this node ignores, because their histories conflict with this node's.",
-      restore_awaited_nodes: 'Nodes for which this node waits after `--restored`.',
+      restore_awaited_nodes: 'Nodes for which this node waits, because its data directory was restored or copied.',
       peer_links: 'Open peer connections.',
       peer_refusals_total: 'Failed peer handshakes, by code.',
       peer_messages_dropped_total: 'Messages to peers that were dropped.',

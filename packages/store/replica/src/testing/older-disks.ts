@@ -1,4 +1,5 @@
 import type { Operation } from '@skerry/api';
+import { header } from './evictions.ts';
 import { untilFinalized } from './upgrades.ts';
 import { RegionsWorld, type RegionsOptions } from './regions-world.ts';
 
@@ -36,4 +37,9 @@ export function write(world: RegionsWorld, region: string, ...operations: readon
     if (answer.kind === 'error' || ('valid' in answer && !answer.valid))
       throw new Error(`${JSON.stringify(operation)} has failed: ${JSON.stringify(answer)}`);
   }
+}
+
+/** The number of writer IDs of which the region's first partition keeps a record. */
+export function writersOf(world: RegionsWorld, region: string): number {
+  return header(world, region).context.replicas().length;
 }

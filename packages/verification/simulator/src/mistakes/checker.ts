@@ -3,7 +3,7 @@ import { startWallMs } from '@skerry/testing/internal';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
-import { amountOf, totalOf, viewsIn, type Write } from './writes.ts';
+import { amountOf, totalOf, valuesIn, viewsIn, type Write } from './writes.ts';
 
 const aheadMsMax = 3_600_000;
 
@@ -66,14 +66,7 @@ export class MistakesChecker {
 }
 
 /** An absent key proves no delete, because the value may not have arrived yet. */
-function holds(world: World, write: Write): boolean {
-  const { key, operation } = write;
-  const states = [...world.machines.values()].flatMap(
-    ({ core }) => core?.replicasForTests.map(({ state }) => state) ?? [],
-  );
-  if (operation.kind !== 'delete') return viewsIn(world, key).some(write.isIn);
-  return states.some((state) => {
-    const record = state.owns(key) ? state.read(key) : null;
-    return record !== null && isTombstone(record.value);
-  });
+function holds(world: World, { key, operation, isIn }: Write): boolean {
+  if (operation.kind !== 'delete') return viewsIn(world, key).some(isIn);
+  return valuesIn(world, key).some((value) => value !== null && isTombstone(value));
 }

@@ -148,11 +148,12 @@ export class MistakesRun implements Workload {
       case 'nodeSnapshot':
       case 'nodeCopy': {
         // Only n1 has the latest writes, and it stays down while n2 and the lagging n3 could elect a leader.
-        const [, older] = nodes as [Machine, Machine];
+        const [intact, older] = nodes as [Machine, Machine];
         if (kind === 'nodeSnapshot') this.#checker.lose(victim);
         else for (const write of this.#checker.writes) if (isPendingIn(victim, write)) write.fate = 'possible';
         for (const node of nodes) victim.crash(node, true);
         const current = new Map(nodes.map((node) => [node, (node === older && disks.get(node)) || recordsOf(node)]));
+        if (kind === 'nodeSnapshot') current.set(intact, []);
         return this.#putBack(current, { copies: kind === 'nodeCopy' ? [older] : [], starting: nodes.slice(1) });
       }
       case 'empty':

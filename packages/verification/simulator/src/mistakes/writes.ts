@@ -1,5 +1,5 @@
-import { randomChance, randomPick, utf8Decode, utf8Encode, type SeededRandom } from '@skerry/base';
-import { partView, visiblePart } from '@skerry/crdt';
+import { hashText, randomChance, randomPick, utf8Decode, utf8Encode, type SeededRandom } from '@skerry/base';
+import { partView, visiblePart, type Value } from '@skerry/crdt';
 import type { ValueChange, WriteOperation } from '@skerry/replica';
 import type { World } from '../world.ts';
 
@@ -33,13 +33,21 @@ const kinds = [
   'document',
 ] as const;
 
-/** The committed value of the key at each running node of the region that has the cluster's data. */
-export function viewsIn({ machines, members }: World, key: string): (View | null)[] {
-  return [...members].flatMap((name) => {
-    const replica = machines.get(name)?.core?.replicasForTests.find(({ state }) => state.owns(key));
-    const value = replica?.state.read(key)?.value;
-    const part = value === undefined ? null : visiblePart(value);
-    return replica === undefined ? [] : [part && partView(part)];
+/** The committed value of the key at each running node of the region. */
+export function valuesIn({ machines, plan }: World, key: string): (Value | null)[] {
+  const root = hashText(key) % plan.partitionCount;
+  return [...machines.values()].flatMap(({ core }) => {
+    const replica = core?.replicasForTests.find(
+      ({ id, state }) => id % plan.partitionCount === root && state.owns(key),
+    );
+    return replica === undefined ? [] : [replica.state.read(key)?.value ?? null];
+  });
+}
+
+export function viewsIn(world: World, key: string): (View | null)[] {
+  return valuesIn(world, key).map((value) => {
+    const part = value && visiblePart(value);
+    return part && partView(part);
   });
 }
 

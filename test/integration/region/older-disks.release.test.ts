@@ -1,0 +1,3 @@
+import { testOlderDisks } from './older-disks.ts';
+
+testOlderDisks('direct');
