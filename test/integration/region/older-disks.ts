@@ -55,7 +55,7 @@ export function testOlderDisks(link: LinkKind): void {
       restoreSnapshot();
       first.start();
       await cluster.region(0).ready();
-      expect(await run(first, 'counter', 'add', 'count', '3')).toBe('4');
+      expect(await run(first, 'counter', 'add', 'count', '3')).toMatch(/^applied.*\t4$/m);
       second.start();
       await expect.poll(() => run(second, 'counter', 'get', 'count'), eventually).toBe('204');
       await expect

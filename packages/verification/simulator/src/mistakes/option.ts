@@ -53,6 +53,7 @@ function shape(plan: Plan, { random }: Drawing): Plan {
       electionTicksMax: 12,
       linkHeartbeatMs: defaultTiming.linkHeartbeatMs,
       linkRetryMs: 300,
+      clockJumpMsMax: defaultTiming.clockJumpMsMax,
       tombstoneKeepMs: randomPick(random, [100, 3_600_000]),
     },
     limits: {
