@@ -120,7 +120,7 @@ ${codeList(exitCode, commandCodes)}
 ### Server exit codes
 
 - ${exitCode.valid}: A graceful stop.
-- ${exitCode.failure}: A failed start, such as a port in use.
+- ${exitCode.failure}: A failed start, such as a port in use, or a certificate that has expired or is not valid yet.
 ${codeList(serverExitCodes, serverCodes)}
 - 137: The out-of-memory killer, or the watchdog for a [bad write](../bad-writes.md), which logs its reason.
 

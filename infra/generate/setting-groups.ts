@@ -5,7 +5,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
       'A leader steps down when its disk completes no pending write for this long, provided that another voter has a faster disk.',
     maxClockSkewMs: 'Tolerated clock skew. Larger offsets are reported, and timestamps further ahead are clamped.',
     clockJumpMsMax:
-      'A running node ignores a larger forward jump of its clock, until other clocks confirm it or it has lasted for 5 to 60 minutes.',
+      'A running node ignores a larger forward jump of its clock, until other clocks confirm it or it has lasted for 5 to 60 minutes. A region that differs more from the median of three or more regions uses that median.',
     sessionIdleMs: 'Idle time after which a client session expires.',
     sessionIdleQuorumlessMs: 'Idle time after which a session with quorum-less writes expires.',
     tombstoneKeepMs:

@@ -3,6 +3,7 @@ import { plan, test, type PlantedBug } from './lib/bug.ts';
 const crdt = 'packages/store/crdt/src';
 const replica = 'packages/store/replica/src';
 const sweep = `${replica}/expiry/deadline-sweep.ts`;
+const wrongClocks = `${replica}/scenes/regions/wrong-clocks.test.ts`;
 
 /** Bugs in the expiry of values. */
 export const deadlineBugs: readonly PlantedBug[] = [
@@ -230,5 +231,38 @@ export const deadlineBugs: readonly PlantedBug[] = [
       `${replica}/scenes/deadlines.test.ts`,
       'is read by the committed time on a follower whose disk is full',
     ),
+  },
+  {
+    name: 'clock-not-awaited-by-leader',
+    what: 'A node whose region gets a leader late does not wait for the clocks of other regions.',
+    edits: [
+      {
+        file: `${replica}/node/timing/region-clocks.ts`,
+        find: 'listensUntilMs: monoMs + listenMs, hasLeader }',
+        replace: 'listensUntilMs: monoMs, hasLeader }',
+      },
+    ],
+    caughtBy: test(wrongClocks, 'is outvoted when the nodes of its region start one after the other'),
+  },
+  {
+    name: 'clock-in-doubt-deletes',
+    what: 'A region deletes expired values by a clock that nobody has confirmed.',
+    edits: [{ file: sweep, find: ' || nodeContext.clocks.regions.isInDoubt ? null', replace: ' ? null' }],
+    caughtBy: test(
+      wrongClocks,
+      'deletes no expired value until an operator confirms the clock, which reaches all nodes and lasts',
+    ),
+  },
+  {
+    name: 'clock-in-doubt-ends-claim',
+    what: 'A global swap replaces a value that has expired only by a clock in doubt.',
+    edits: [
+      {
+        file: `${replica}/global/majority.ts`,
+        find: '  if (clocks.regions.stampLimitMs !== null) return clocks.stampMs();',
+        replace: '',
+      },
+    ],
+    caughtBy: test(wrongClocks, 'keeps the limit while the only other region disagrees, and neither follows the other'),
   },
 ];

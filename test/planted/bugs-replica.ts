@@ -219,9 +219,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/values/values.ts',
-        find: 'const stamp = stampAfter(header.clock, this.#batch.wallMs + aheadMs, this.#batch.replica);',
-        replace:
-          'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs + aheadMs, this.#batch.replica);',
+        find: 'return stampAfter(header.clock, Math.min(',
+        replace: 'return stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, Math.min(',
       },
     ],
     caughtBy: plan('keys-13112174'),

@@ -21,7 +21,7 @@ async function yearsAhead(node: RegionNode): Promise<number> {
 
 // Skipped where faketime is not installed.
 test.skipIf(!hasFaketime)(
-  'a jump of a clock is ignored, a start with a wrong clock is reported, and a restore resets the timestamps (skipped without faketime)',
+  'a jump of a clock is ignored, a start with a wrong clock is limited, and a restore resets the timestamps after a wrong confirmation (skipped without faketime)',
   async () => {
     const clocks = new Clocks(temporaryDirectory());
     const cluster = await Cluster.start({ sizes: [1, 1], env: (node) => clocks.env(node) });
@@ -34,6 +34,19 @@ test.skipIf(!hasFaketime)(
     await north.stop();
     north.start();
     await cluster.joined();
+    expect(await yearsAhead(north)).toBe(0);
+    expect(await warnings(north)).toContain('skerry region confirm-clock');
+    expect(await run(north, 'region confirm-clock')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('correct the wrong clock'),
+    });
+    // The operator's machine has the same wrong clock.
+    const body = JSON.stringify({ confirmTimeMs: Date.now() + 1_000 * yearSeconds });
+    await fetch(`${north.adminUrl}/admin/regions`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    });
     expect(await yearsAhead(north)).toBe(1);
     clocks.set(north.name, 0);
     for (const node of [north, south]) {

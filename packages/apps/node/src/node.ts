@@ -107,7 +107,11 @@ export class SkerryNode {
     }));
     const records = { ...common, requests, timing, log };
     this.#reportSweep = new ReportSweep({ ...records, status: () => this.#core?.status ?? null });
-    this.#departures = new DepartureTracker({ ...records, role: () => this.#departureRole() });
+    this.#departures = new DepartureTracker({
+      ...records,
+      role: () => this.#departureRole(),
+      stampMs: () => this.#core?.status.clockStatus().stampMs ?? 0,
+    });
     this.#ruleLog = new RuleLogWriter(records);
     this.#purges = new RecordPurges({
       ...records,

@@ -172,6 +172,7 @@ export class NodeCore {
     this.#upgrade.onOpened();
     this.#historyGuard.markConflictingReplicas();
     this.#restoreWait.start();
+    this.#updateClocks();
     // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
     // other nodes.
     this.#places.tick();
@@ -411,6 +412,9 @@ export class NodeCore {
       case 'clock':
         this.#nodeContext.roundTrips.recordSample(from, message.sentMs);
         return this.#nodeContext.clocks.onResponse(from, message);
+      case 'regionClocksAsk':
+      case 'regionClocks':
+        return this.#nodeContext.clocks.regions.receive(from, message);
       case 'times':
         return this.#host.regionState.time.receive(from, message);
       case 'epoch':
@@ -581,6 +585,12 @@ export class NodeCore {
     this.#regions.synchronization.setSynchronized();
   }
 
+  /** An operator declares that the region's clock is right. The other nodes learn that from this one. */
+  confirmClock(now: Now): void {
+    this.#nodeContext.now = now;
+    this.#nodeContext.clocks.regions.confirm();
+  }
+
   /** An operator is about to restore a backup into this empty region. */
   prepareRestore(restore: BackupRestore, now: Now): void {
     this.#nodeContext.now = now;
@@ -659,6 +669,7 @@ export class NodeCore {
     schedule.ticks++;
     for (let id = 0; id < this.#replicas.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#replicas[id] as Replica).tick();
+    this.#updateClocks();
     this.#nodeContext.clocks.tick({ mayPause: this.isQuiet && this.#nodeContext.roundTrips.areNegligible });
     const { time } = this.#host.regionState;
     if (time.tick()) this.#repeatNotices();
@@ -681,6 +692,12 @@ export class NodeCore {
     this.#readCache.tick();
     this.#historyReads.tick();
     this.#router.subRequests.tick();
+  }
+
+  #updateClocks(): void {
+    const { regionState, leader } = this.#replicas[0] as Replica;
+    const hasOtherRegions = regionState.regions.size > 0 || regionState.configuredRegions().length > 0;
+    this.#nodeContext.clocks.regions.update({ hasOtherRegions, hasLeader: leader !== null });
   }
 
   /** A congested link drops messages, and peers would otherwise keep their outdated view of this node until they reconnect. */

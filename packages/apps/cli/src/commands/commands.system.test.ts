@@ -3,12 +3,14 @@ import type { AddressInfo } from 'node:net';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SkerryError } from '@skerry/client';
+import { nodeUri } from '@skerry/sockets';
 import { openStorage } from '@skerry/storage-lmdb';
 import { proxyOf } from '@skerry/testing/internal';
 import type { Command } from 'commander';
 import { afterEach, describe, expect, test } from 'vitest';
 import { buildProgram, runCli } from '../program.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
+import { foreignCertificate } from '../testing/foreign-certificates.ts';
 import { startWithoutQuorum, disconnectCommands } from '../testing/faults.ts';
 import { runOnce, startCli, type Run, type TestCli } from '../testing/test-cli.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
@@ -404,6 +406,27 @@ describe('server', () => {
     writeFileSync(config, '\uFEFF{"region": true}');
     const marked = await runOnce(['server', '--config', config]);
     expect([marked.code, marked.errors()]).toEqual([78, expect.stringContaining('  region: Invalid input') as string]);
+  });
+
+  test.each([
+    ['a certificate that has expired', 'node', -2],
+    ['a certificate that is not valid yet', 'node', 1],
+    ['a CA that is not valid yet', 'ca', 1],
+  ])('exits with 1 for %s, so that it is restarted', async (_, untimely, fromDays) => {
+    using folder = temporaryFolder();
+    const fromMs = Date.now() + fromDays * 86_400_000;
+    const period = (name: string): object => (name === untimely ? { fromMs, untilMs: fromMs + 86_400_000 } : {});
+    const name = { cluster: 'test', region: 'north', node: 'a' };
+    const ca = await foreignCertificate({ subject: 'CN=ca', ...period('ca') });
+    const own = await foreignCertificate({ subject: 'CN=a', by: ca, uri: nodeUri(name), ...period('node') });
+    const write = (file: string, text: string): string => {
+      writeFileSync(join(folder.path, file), text);
+      return join(folder.path, file);
+    };
+    const tls = { tlsCa: write('ca', ca.cert), tlsCert: write('cert', own.cert), tlsKey: write('key', own.key) };
+    const config = write('node.json', JSON.stringify({ ...name, ...tls, dataFolder: join(folder.path, 'data') }));
+    const run = await runOnce(['server', '--config', config]);
+    expect([run.code, run.errors()]).toEqual([1, expect.stringContaining('clock is wrong, correct it') as string]);
   });
 
   test('rejects an unknown flag', async () => {

@@ -214,6 +214,10 @@ export class TurnLoop {
     this.handleEvent((now) => this.#core.declareFirstRegion(now));
   }
 
+  confirmClock(): void {
+    this.handleEvent((now) => this.#core.confirmClock(now));
+  }
+
   prepareRestore(savedAtMs: number, timeoutMs: number): Promise<Answer> {
     return new Promise((answer) => {
       this.handleEvent((now) => this.#core.prepareRestore({ savedAtMs, timeoutMs, answer }, now));

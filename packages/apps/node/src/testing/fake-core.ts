@@ -93,7 +93,7 @@ export class FakeCore implements NodeCoreLike {
     mismatches: () => [],
     catchUps: () => [],
     placementWarnings: () => [],
-    clockStatus: () => ({ nowMs: 0, stampsAheadMs: 0, jump: null }),
+    clockStatus: () => ({ nowMs: 0, stampMs: 0, isInDoubt: false, stampsAheadMs: 0, jump: null }),
     upgradeStatus: () => ({ release: '0.8', clusterVersion: '0.8', state: 'finalized', obstacles: [], regions: [] }),
     votingRegions: () => ({
       kind: 'voters',
@@ -241,6 +241,8 @@ export class FakeCore implements NodeCoreLike {
   declareFirstRegion(): void {
     this.regionStatus = this.regionStatus.map((one) => (one.state === 'self' ? { ...one, synchronized: true } : one));
   }
+
+  confirmClock(): void {}
 
   saveApplied(): void {
     this.#note({ kind: 'saveApplied' });

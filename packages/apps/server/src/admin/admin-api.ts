@@ -26,6 +26,7 @@ import type { Origins } from '../network/origins.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { LinkedRegions } from '../links/region-link.ts';
 import { addBackupRoutes } from './backup.ts';
+import { confirmationProblem } from './clock-warnings.ts';
 import { addDevRoutes } from './console/dev-cluster.ts';
 import { addEventRoutes, addPageRoutes } from './console/routes.ts';
 import { lagSampleMs } from './event-loop-lag.ts';
@@ -118,10 +119,11 @@ const regionSchema = z.union(
     z.strictObject({ evict: regionName }),
     z.strictObject({ remove: regionName }),
     z.strictObject({ first: z.literal(true) }),
+    z.strictObject({ confirmTimeMs: z.int().min(0).max(8e15) }),
   ],
   {
     error:
-      'must be {"add": {"region": name, "urls": [peer addresses]}}, {"setVoting": {"region": name, "voting": boolean}}, {"evict": name}, {"remove": name} or {"first": true}',
+      'must be {"add": {"region": name, "urls": [peer addresses]}}, {"setVoting": {"region": name, "voting": boolean}}, {"evict": name}, {"remove": name}, {"confirmTimeMs": Unix milliseconds} or {"first": true}',
   },
 );
 const restoreSchema = z.strictObject({ savedAtMs: z.int().min(0) });
@@ -303,6 +305,14 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
       started()?.loop.declareFirstRegion();
       return { regions: regions().map(withLagKnown) };
     }
+    if ('confirmTimeMs' in body) {
+      const node = started();
+      if (node === null) throw new HttpError('NO_LEADER', 'the node is starting');
+      const problem = confirmationProblem(node.core.status.clockStatus(), body.confirmTimeMs);
+      if (problem !== null) throw new HttpError('BAD_REQUEST', problem);
+      node.loop.confirmClock();
+      return { regions: regions().map(withLagKnown) };
+    }
     if ('add' in body && body.add.urls.length === 0 && options.config.link === 'direct')
       throw new HttpError('BAD_REQUEST', 'add.urls: direct links need a peer address of the region');
     const operation = regionOperationOf(body);
@@ -311,7 +321,9 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   });
 }
 
-function regionOperationOf(body: Exclude<z.output<typeof regionSchema>, { first: true }>): ClientRequest['operation'] {
+function regionOperationOf(
+  body: Exclude<z.output<typeof regionSchema>, { first: true } | { confirmTimeMs: number }>,
+): ClientRequest['operation'] {
   if ('setVoting' in body) return { kind: 'setVoting', ...body.setVoting };
   if ('evict' in body) return { kind: 'evictRegion', region: body.evict };
   if ('remove' in body) return { kind: 'removeRegion', region: body.remove };

@@ -39,7 +39,7 @@ export function nodeWarnings(
     ...differingPeersWarnings(config.node, core?.status.differingPeers ?? []),
     ...(core?.status.placementWarnings() ?? []),
     ...(core?.status.housekeepingStalls().map(housekeepingWarning) ?? []),
-    ...(core === null ? [] : clockWarnings(config.node, core.status.clockStatus())),
+    ...(core === null ? [] : clockWarnings(config, core.status.clockStatus())),
     ...regionClockWarnings(config.region, regions),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),

@@ -22,6 +22,13 @@ export interface Certificates extends CertificateFiles {
 /** Certificates that cannot be used; the message names the file, and what is wrong with it. */
 export class CertificateError extends Error {
   override readonly name = 'CertificateError';
+  /** True if the period of validity excludes the present, which a corrected clock or a renewal ends. */
+  readonly isUntimely: boolean;
+
+  constructor(message: string, { isUntimely = false }: { readonly isUntimely?: boolean } = {}) {
+    super(isUntimely ? `${message}. If this machine's clock is wrong, correct it` : message);
+    this.isUntimely = isUntimely;
+  }
 }
 
 /** Reads and validates the certificate files. Throws {@link CertificateError}. */
@@ -37,8 +44,10 @@ export function readCertificates(files: CertificateFiles, nowMs: number = Date.n
     throw new CertificateError(`the private key in ${files.key} does not match the certificate in ${files.cert}`);
   const from = Date.parse(own.validFrom);
   const endMs = Date.parse(own.validTo);
-  if (nowMs > endMs) throw new CertificateError(`the certificate in ${files.cert} expired on ${dateOf(endMs)}`);
-  if (nowMs < from) throw new CertificateError(`the certificate in ${files.cert} is not valid until ${dateOf(from)}`);
+  if (nowMs > endMs || nowMs < from) {
+    const state = nowMs > endMs ? `expired on ${dateOf(endMs)}` : `is not valid until ${dateOf(from)}`;
+    throw new CertificateError(`the certificate in ${files.cert} ${state}`, { isUntimely: true });
+  }
   const isKnown = chain.some((each) => authorities.some((authority) => isIssuedBy(each, authority)));
   if (!isKnown) throw new CertificateError(`the certificate in ${files.cert} is not signed by any CA in ${files.ca}`);
   return {

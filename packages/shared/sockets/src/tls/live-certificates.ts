@@ -114,8 +114,10 @@ async function load(
   });
   const next = { ...certificates, rejections };
   const problem = check(next, current);
-  if (problem !== null) throw new CertificateError(problem);
-  return next;
+  if (problem === null) return next;
+  // The certificate of a CA has a period of validity too.
+  const isUntimely = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'].includes(rejections.asServer ?? '');
+  throw new CertificateError(problem, { isUntimely });
 }
 
 const notAFile = 'not a file';

@@ -131,7 +131,8 @@ export class DeadlineSweep {
   /** Call it before writes are proposed, which would otherwise find values expired by the wrong time, and remove them. */
   correctTimeIfAhead(): void {
     const { state, nodeContext, isLeader } = this.#replica;
-    if (!isLeader || state.header.expiry === undefined || this.#isCorrecting) return;
+    if (!isLeader || state.header.expiry === undefined || this.#isCorrecting || nodeContext.clocks.regions.isListening)
+      return;
     if (state.values.expiry.needsCorrection(nodeContext.clocks.wallMs()))
       this.#isCorrecting = this.#propose({ kind: 'correctTime' }, 1);
   }
@@ -148,7 +149,7 @@ export class DeadlineSweep {
     const { state, nodeContext, currentTerm } = this.#replica;
     if (state.header.expiry === undefined || state.header.term < currentTerm) return;
     this.correctTimeIfAhead();
-    if (this.#inFlightCount > 0) return;
+    if (this.#inFlightCount > 0 || nodeContext.clocks.regions.isListening) return;
     const { expiry } = state.values;
     const { monoMs } = nodeContext.now;
     // A round has room for twice the keys that were written since the last one, so that no rate of writes outruns it.
@@ -178,7 +179,7 @@ export class DeadlineSweep {
     const { state, nodeContext, proposals } = this.#replica;
     if (nodeContext.now.monoMs - this.#boundsMs >= deleteEveryMs) {
       this.#boundsMs = nodeContext.now.monoMs;
-      const bounds = proposals.isLogRestored ? null : this.#bounds();
+      const bounds = proposals.isLogRestored || nodeContext.clocks.regions.isInDoubt ? null : this.#bounds();
       const [oldest] = bounds === null ? [] : deletableKeys(state, bounds, 1);
       if (oldest === undefined) this.#turn.reset();
       const isDue = bounds !== null && oldest !== undefined && this.#turn.isDue(oldest);

@@ -189,7 +189,7 @@ export class Batch {
     const stored = this.#valueOf(key);
     const stamp =
       requested === undefined
-        ? stampAfter(this.#clock, nodeContext.clocks.wallMs(), this.#options.ballot.id)
+        ? stampAfter(this.#clock, nodeContext.clocks.stampMs(), this.#options.ballot.id)
         : commitStampOf(state, stored, requested);
     this.#clock = stampMax(this.#clock, stamp);
     const op = prepareOperation(

@@ -50,7 +50,9 @@ function clocksOf({ links, nodeContext }: Replica, { set }: VoterView): number[]
   });
 }
 
-/** The time by which this node finds a value expired. */
+/** The time by which this node finds a value expired. That ends the value in all regions, so a clock in doubt does not count (I40). */
 export function expiryTimeMs({ state, nodeContext }: Replica): number {
-  return Math.max(Math.floor(nodeContext.clocks.wallMs()), state.values.expiry.timeMs);
+  const { clocks } = nodeContext;
+  if (clocks.regions.stampLimitMs !== null) return clocks.stampMs();
+  return Math.max(Math.floor(clocks.wallMs()), state.values.expiry.timeMs);
 }

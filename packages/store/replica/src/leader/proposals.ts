@@ -24,7 +24,7 @@ import {
   promotedDot,
   type Command,
 } from '../state/command.ts';
-import { floorVersion, isLaterVersion, type ClusterVersion } from '../state/upgrades/cluster-version.ts';
+import { floorVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '../state/upgrades/cluster-version.ts';
 
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
 
@@ -217,7 +217,7 @@ export class Proposals implements ProposalQueue {
     // Those entries may also carry the time of a wrong clock, which must be corrected before the next write.
     if ((state.header.dotTerm ?? state.header.expiry) !== undefined && state.header.term < this.#replica.currentTerm)
       return;
-    if (this.renewalWait.isWaiting) return;
+    if (this.renewalWait.isWaiting || nodeContext.clocks.regions.isListening) return;
     if (this.#replica.isLeader) this.#replica.renewals.submit();
     if (this.#outbox.length === 0) return this.#restartWaitIfEmpty();
     if (
@@ -339,11 +339,15 @@ export class Proposals implements ProposalQueue {
   }
 
   #header(): BatchHeader {
-    const wallMs = Math.max(0, Math.floor(this.#replica.nodeContext.clocks.wallMs()));
-    const { timing, replica, limits } = this.#replica.nodeContext.options;
+    const { clocks, options } = this.#replica.nodeContext;
+    const { timing, replica, limits } = options;
+    const stampMs = clocks.stampMs();
+    const wallMs = clocks.regions.isListening ? stampMs : Math.max(0, Math.floor(clocks.wallMs()));
+    // A replica of 0.8 applies the limit only to quorum-less writes.
+    const limitMs = isAtLeast(this.#replica.state.header.clusterVersion, 9) ? stampMs : wallMs;
     return {
       wallMs,
-      clampMs: wallMs + timing.maxClockSkewMs,
+      clampMs: limitMs + timing.maxClockSkewMs,
       clusterMs: this.clusterMs(),
       replica,
       valueBytesMax: limits.valueBytesMax,

@@ -1,6 +1,7 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { RegionCaller } from '../ports/link.ts';
 import type { AdmittedLife } from './admitted-life.ts';
+import type { ClockNotice } from './clock-notices.ts';
 import type { HistoryNotice } from './history-notices.ts';
 
 export const outOfServiceKinds = ['halted', 'diverged', 'conflicting'] as const;
@@ -21,6 +22,7 @@ export type LifeNotice =
 export type Notice =
   | LifeNotice
   | HistoryNotice
+  | ClockNotice
   /** Requests a progress page from the sub-request `ask`, which is a watch of revisions. */
   | { readonly kind: 'progressAsk'; readonly ask: number }
   /** Sent to the leader by a halted replica; see `SnapshotRepair`. */

@@ -83,6 +83,11 @@ const frames = [
   [{ kind: 'lastDots', sequences: new Map([[1, 300]]) }, '01330111040101ac02'],
   [{ kind: 'slowDisk', syncMs: 700 }, '0133011202bc05'],
   [{ kind: 'room', reserveBytes: 700, spareBytes: 2 ** 47 }, '0133011309bc0580808080808020'],
+  [{ kind: 'regionClocksAsk', sentMs: 1 }, '0133014b0101'],
+  [
+    { kind: 'regionClocks', sentMs: 1, trustedMs: 2, regions: [{ region: 'r2', wallMs: 3, ageMs: 4 }] },
+    '0133014c09010102010272320304',
+  ],
   [{ kind: 'receivingFrom', region: 'r2' }, '0133011503027232'],
   [{ kind: 'outOfService', replicas: [{ partition: 2, kind: 'diverged' }] }, '0133011e0401000201'],
   [{ kind: 'snapshotAsk', partition: 2 }, '0133011f020002'],

@@ -30,6 +30,7 @@ import {
 import { positionsLayout } from '../state/regions/region-record.ts';
 import { taggedUnion } from '../state/encoding/tagged.ts';
 import { admittedLivesLayout, callerLayout } from './admitted-life.ts';
+import { clockNotices } from './clock-notices.ts';
 import { historyNotices } from './history-notices.ts';
 import { hashReportsLayout, type HashReport } from './hash-report.ts';
 import { outOfServiceKinds, type Notice, type OutOfServiceReport } from './notice.ts';
@@ -134,6 +135,7 @@ const notices: Alternatives<Notice | TrailingHashes> = {
   snapshotAsk: [31, { partition }],
   progressAsk: [32, { ask: count }],
   ...historyNotices,
+  ...clockNotices,
 };
 const notice = taggedUnion<Notice | TrailingHashes>(notices);
 

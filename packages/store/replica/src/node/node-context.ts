@@ -108,8 +108,8 @@ export class NodeContext {
   /** The renewals that have joined a waiting batch without changing when it is sent. */
   batchedRenewalCount = 0;
   readonly counters: Counters = new Counters();
-  /** Estimates of the peers' wall clocks. */
-  readonly clocks: Clocks = new Clocks(this);
+  /** The wall clock, corrected by those of the peers and of other regions. */
+  readonly clocks: Clocks;
   readonly roundTrips: RoundTrips = new RoundTrips(this);
   /** When this node last applied writes of other nodes' clients, which admission control must not delay. */
   readonly otherWriters: OtherWriters = new OtherWriters(this);
@@ -148,6 +148,7 @@ export class NodeContext {
     this.versions = new Versions(options, store);
     this.regionVersions = new RegionVersions(this.versions);
     this.now = now;
+    this.clocks = new Clocks(this);
     this.liveness = new RegionLiveness(this);
     this.runningTime = new RunningTime(this);
     this.epoch = new Epoch(this);

@@ -163,7 +163,7 @@ export class QuorumlessWrites {
     const localView = replica.views.latestView(operation.key);
     const request = requestOf(operation, replica);
     if (request === null) return { kind: 'error', code: 'BAD_REQUEST', detail: 'invalid causal context' };
-    const stamp = this.#clock.next(this.#nodeContext.clocks.wallMs());
+    const stamp = this.#clock.next(this.#nodeContext.clocks.stampMs());
     const { slices } = this.#nodeContext;
     const dot = this.#nextDot(replica);
     let op: Operation | null;

@@ -78,6 +78,8 @@ export class RequestRouter {
   readonly #laggingWatches: LaggingWatches;
   readonly #lostWrites: LostWrites;
   readonly #forwardedChanges: ForwardedChanges;
+  /** The requests that wait until the node has compared its clock with other regions, in order of arrival. */
+  readonly #awaitingClock: OpenRequest[] = [];
 
   constructor(nodeContext: NodeContext, parts: RequestRouterParts) {
     const { replicas, places, keyReads, seen, onSeen } = parts;
@@ -166,6 +168,10 @@ export class RequestRouter {
 
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
   request(handle: RequestHandle, original: ClientRequest, isAdmitted = false): void {
+    const mustWait = this.#awaitingClock.length > 0 || this.#nodeContext.clocks.regions.isListening;
+    // A lease does not depend on the wall clock, and its time keeps running.
+    if (mustWait && !isRenewal(original.operation))
+      return void this.#awaitingClock.push(this.#park(new OpenRequest(this.#table, handle, original, null)));
     const refusal = refusalOfDeadlines(original.operation);
     if (refusal !== null) return this.#serveStage.refuse(new OpenRequest(this.#table, handle, original, null), refusal);
     const request = withAbsoluteDeadlines(original, this.#nodeContext.clocks);
@@ -424,7 +430,17 @@ export class RequestRouter {
     this.#forwardedChanges.stop(handle);
   }
 
+  #resumeAfterListening(): void {
+    const { clocks, now } = this.#nodeContext;
+    if (this.#awaitingClock.length === 0 || clocks.regions.isListening) return;
+    for (const held of this.#awaitingClock.splice(0).filter(({ open }) => open)) {
+      this.#close(held);
+      this.request(held.handle, withRemainingTime(held.request, now.monoMs - held.sinceMs));
+    }
+  }
+
   flush(): void {
+    this.#resumeAfterListening();
     this.#laggingWatches.flush();
     this.#regionStage.flush();
     this.#wakeStage.flush();

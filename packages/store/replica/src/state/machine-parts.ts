@@ -22,8 +22,8 @@ export interface BatchHeader {
   /** The leader's wall clock. */
   readonly wallMs: number;
   /**
-   * The upper limit for timestamps of quorum-less writes that the entry commits: `wallMs` plus the leader's
-   * `maxClockSkewMs`.
+   * The upper limit for the time of the entry's timestamps, including those of the quorum-less writes that it commits. It is
+   * `wallMs` plus the leader's `maxClockSkewMs`, or from cluster version 0.9 less than `wallMs` while that clock is in doubt.
    */
   readonly clampMs: number;
   /**

@@ -30,8 +30,12 @@ import type { Clocks } from '../node/timing/clocks.ts';
 import type { ClockJump } from '../node/timing/steady-clock.ts';
 
 export interface ClockStatus {
-  /** The time that the node gives to new timestamps. */
+  /** The time by which the node sets and checks deadlines. */
   readonly nowMs: number;
+  /** The time that the node gives to new timestamps. */
+  readonly stampMs: number;
+  /** True while the clock needs a confirmation, so that `stampMs` stays behind. */
+  readonly isInDoubt: boolean;
   /** How far the newest timestamp of any hosted partition is ahead of `nowMs`, or 0. */
   readonly stampsAheadMs: number;
   readonly jump: ClockJump | null;
@@ -267,5 +271,6 @@ export class CoreStatus {
 function clockStatus(clocks: Clocks, replicas: readonly Replica[]): ClockStatus {
   const nowMs = clocks.wallMs();
   const newestMs = replicas.reduce((latest, { state }) => Math.max(latest, state.header.clock.wallMs), nowMs);
-  return { nowMs, stampsAheadMs: newestMs - nowMs, jump: clocks.jump };
+  const { isInDoubt } = clocks.regions;
+  return { nowMs, stampMs: clocks.stampMs(), isInDoubt, stampsAheadMs: newestMs - nowMs, jump: clocks.jump };
 }

@@ -15,6 +15,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `m/restored`, `m/survivor`: the last recovery, from a backup or as a sole survivor
  * - `m/history`: present if this node founded its region with history
  * - `m/times`: the node's estimates of the cluster times, which include idle time
+ * - `m/clock`: the wall-clock time that the node last trusted, stored hourly
  * - `m/slices`: after a split, the hash range of each partition, as far as this node knows
  *
  * Each partition:
@@ -82,6 +83,7 @@ export const outdatedKey = 'm/outdated';
 export const historyConflictKey = 'm/conflict';
 export const historyDefaultKey = 'm/history';
 export const timesKey = 'm/times';
+export const trustedTimeKey = 'm/clock';
 export const slicesKey = 'm/slices';
 
 /** The keys of one kind of state record share this many characters (`s/PPPP/G/k`). */

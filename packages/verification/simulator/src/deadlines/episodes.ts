@@ -97,7 +97,7 @@ export class Episodes {
 
   /**
    * A region restarts with its clocks a year ahead. That lasts longer than the retention, unless it is the only region.
-   * After the correction, it must show every key that was not written there, and new deadlines must work (I34).
+   * If two other regions outvote it, it must hide nothing (I40). After the correction, it must show every key that was not written there, and new deadlines must work (I34).
    */
   async yearAhead(): Promise<void> {
     const [system, calls] = [this.#system, this.#calls];
@@ -108,8 +108,9 @@ export class Episodes {
     await this.#converge();
     for (const { clock } of wrong.machines.values()) clock.jump(yearMs);
     this.#restart(wrong);
-    await this.#expectShown(kept, wrong, false);
-    // Deadlines that the wrong clock sets stay a year ahead.
+    const isOutvoted = others.length >= 2 && (system.plan.timing.clockJumpMsMax ?? Infinity) < yearMs;
+    await this.#expectShown(kept, wrong, isOutvoted);
+    // Otherwise, the deadlines that the wrong clock sets stay a year ahead.
     kept.push(...(await this.#create('ahead', wrong, longMs)));
     for (const world of others.slice(0, 1)) kept.push(...(await this.#create('meanwhile', world, longMs)));
     await this.#converge();

@@ -60,6 +60,7 @@ Examples:
     waitCommand,
     syncCommand,
     declareFirstCommand,
+    confirmClockCommand,
   ])
     region.addCommand(make(context));
   return region;
@@ -340,6 +341,20 @@ function waitCommand(context: CliContext): Command {
 function nullOnTimeout(error: unknown): null {
   if (isTypedError(error) && error.code === 'TIMEOUT') return null;
   throw error;
+}
+
+function confirmClockCommand(context: CliContext): Command {
+  const command = withConnection(new Command('confirm-clock')).description(
+    "declare that this region's clock is right, after it was off for over 30 days and reaches no other region",
+  );
+  return onRegionInvocation<ConnectionFlags>(context, command, async (invocation) => {
+    await requestOwnRegion(
+      await invocation.db.regions({ signal: invocation.terminal.interrupted }),
+      { path: '/admin/regions', body: { confirmTimeMs: Date.now() } },
+      adminConnectionOf(context, invocation),
+    );
+    return done(invocation);
+  });
 }
 
 function declareFirstCommand(context: CliContext): Command {

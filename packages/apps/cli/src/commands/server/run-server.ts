@@ -178,7 +178,11 @@ function reportFailure(
   config: ServerConfig,
   { terminal, rebuildHint, what }: RunServerOptions & { readonly what: string },
 ): number {
-  const { name, message, code, where } = error as Error & { code?: string; where?: string };
+  const { name, message, code, where, isUntimely } = error as Error & {
+    code?: string;
+    where?: string;
+    isUntimely?: boolean;
+  };
   const say = (text: string): void => {
     terminal.err(`skerry: ${config.node} ${what}: ${visible(text)}\n`);
   };
@@ -189,7 +193,8 @@ function reportFailure(
   }
   if (name === 'FolderSettingsError' || name === 'CertificateError' || name === 'ConfigError') {
     say(message);
-    return exitCodes.config;
+    // A service manager does not restart a node after an error in its configuration.
+    return isUntimely === true ? 1 : exitCodes.config;
   }
   if (name === 'StorageFailedError' || code === 'DISK_FULL') {
     say(code === 'DISK_FULL' ? message : `the disk failed: ${message}`);

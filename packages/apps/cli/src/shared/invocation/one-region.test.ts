@@ -19,6 +19,7 @@ test.each([
   'member remove n1',
   'member transfer',
   'partitions split --to 2',
+  'region confirm-clock',
   'region sync',
   'region declare-first',
 ])('%s fails if its home region is unreachable', async (line) => {

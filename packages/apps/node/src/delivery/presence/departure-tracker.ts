@@ -11,6 +11,8 @@ export type DepartureRole = 'writer' | 'standby' | 'none';
 
 export interface DepartureTrackerOptions extends RecordStoreOptions {
   readonly role: () => DepartureRole;
+  /** The time of new versions. Unlike the node's own clock, it is never so far ahead that other regions' records look abandoned (I40). */
+  readonly stampMs: () => number;
   readonly log: Log;
 }
 
@@ -211,9 +213,9 @@ export class DepartureTracker implements RequestOwner {
   }
 
   async #write(prefixes: readonly string[], isRound: boolean): Promise<void> {
-    const { region, runtime, log } = this.#options;
+    const { region, runtime, log, stampMs } = this.#options;
     const abandoned = [...(isRound ? this.#otherRecords : [])].filter(
-      ([, writtenMs]) => runtime.wallMs() - writtenMs > 2 * vanishedKeepMs,
+      ([, writtenMs]) => stampMs() - writtenMs > 2 * vanishedKeepMs,
     );
     const errors: string[] = [];
     const store = async (key: string, text: string | null): Promise<void> => {

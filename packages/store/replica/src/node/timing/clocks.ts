@@ -1,46 +1,37 @@
 import type { NodeId } from '@skerry/base';
 import type { Now } from '../core-api.ts';
+import { ClockSamples, medianOf, sampleOf, type TimeResponse } from './clock-samples.ts';
+import { RegionClocks, type RegionClockContext } from './region-clocks.ts';
 import { SteadyClock, type ClockJump } from './steady-clock.ts';
 
 /** The parts of `NodeContext` that `Clocks` uses. */
-export interface ClockContext {
-  readonly options: { readonly timing: { readonly maxClockSkewMs: number; readonly clockJumpMsMax: number } };
-  readonly now: Now;
-  readonly connected: Iterable<NodeId>;
+export type ClockContext = RegionClockContext & {
+  readonly options: { readonly timing: { readonly maxClockSkewMs: number } };
   readonly send: (to: NodeId, message: ClockMessage) => void;
-}
+};
 
 type ClockMessage =
   | { readonly kind: 'clockAsk'; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number };
 
-interface Sample {
-  /** The peer's wall clock minus this node's monotonic clock. */
-  readonly wallOffsetMs: number;
-  readonly roundTripMs: number;
-  readonly atMs: number;
-}
-
 const probeEveryMs = 1_000;
+/** While requests wait for the clocks. */
+const listeningProbeEveryMs = 100;
 const quietProbeEveryMs = 5_000;
-/**
- * A sample with a shorter round trip is preferred for `bestForMs`, which is also the longest round trip accepted. Any
- * sample expires after `forgetAfterMs`.
- */
-const bestForMs = 10_000;
-const forgetAfterMs = 3_600_000;
 
 /**
- * Estimates the wall clocks of the region's other nodes, assuming a delay of half the round trip (Cristian 1989). If a
+ * Estimates the wall clocks of the region's other nodes. If a
  * node's clock differs from the median of at least three clocks by more than `maxClockSkewMs`, the node takes its
  * timestamps from the median. This limits how far in the future one faulty clock can put a timestamp, on a leader or on
  * a node that accepts quorum-less writes. With fewer than three known clocks, a node trusts its own.
  *
  * The median is no help if all clocks of a region jump together, so each node contributes its {@link SteadyClock}.
+ * Nor does it help if they all start wrong, so {@link RegionClocks} checks the result against the other regions.
  */
 export class Clocks {
+  readonly regions: RegionClocks;
   readonly #nodeContext: ClockContext;
-  readonly #samples: Map<NodeId, Sample> = new Map();
+  readonly #samples: ClockSamples<NodeId> = new ClockSamples();
   readonly #steady: SteadyClock = new SteadyClock();
   #probedMs = Number.NEGATIVE_INFINITY;
   /**
@@ -50,6 +41,7 @@ export class Clocks {
 
   constructor(nodeContext: ClockContext) {
     this.#nodeContext = nodeContext;
+    this.regions = new RegionClocks(nodeContext, () => this.regionMs() - nodeContext.now.monoMs);
   }
 
   /** This node's wall clock minus the median. With fewer than three known clocks, it is the size of an ignored jump, or 0. */
@@ -63,8 +55,20 @@ export class Clocks {
     return Math.abs(this.offsetMs()) > this.#nodeContext.options.timing.maxClockSkewMs;
   }
 
-  /** The wall-clock time to use for timestamps. */
+  /** The time by which the node sets and checks deadlines. */
   wallMs(): number {
+    const { outvotingMs } = this.regions;
+    return outvotingMs === null ? this.regionMs() : this.#nodeContext.now.monoMs + outvotingMs;
+  }
+
+  /** The time for timestamps. It is earlier than {@link wallMs} while that is in doubt. */
+  stampMs(): number {
+    const limitMs = this.#nodeContext.now.monoMs + (this.regions.stampLimitMs ?? Number.POSITIVE_INFINITY);
+    return Math.max(0, Math.floor(Math.min(this.wallMs(), limitMs)));
+  }
+
+  /** The clock of this region alone. Other regions get this one, because regions that repeated their median could never leave it. */
+  regionMs(): number {
     const { now } = this.#nodeContext;
     return this.isSkewed ? now.monoMs + this.#median() : now.wallMs;
   }
@@ -86,35 +90,24 @@ export class Clocks {
   tick({ mayPause }: { readonly mayPause: boolean }): void {
     const { now, connected, options } = this.#nodeContext;
     this.#steadyMs();
-    if (now.monoMs - this.#probedMs < probeEveryMs) return;
-    if (mayPause && now.monoMs - this.#probedMs < quietProbeEveryMs && !this.isSkewed && this.jump === null) return;
+    if (now.monoMs - this.#probedMs < (this.regions.isListening ? listeningProbeEveryMs : probeEveryMs)) return;
+    const isSettled = !this.isSkewed && this.jump === null && !this.regions.isUnsettled;
+    if (mayPause && isSettled && now.monoMs - this.#probedMs < quietProbeEveryMs) return;
     this.#probedMs = now.monoMs;
     this.#steady.confirm(this.#median(), options.timing.clockJumpMsMax);
     for (const peer of connected) this.#nodeContext.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });
-    for (const [peer, { atMs }] of this.#samples) if (now.monoMs - atMs > forgetAfterMs) this.#samples.delete(peer);
+    this.#samples.forgetOld(now.monoMs);
     this.#cachedMedian = null;
+    this.regions.probe();
   }
 
   onRequest(from: NodeId, sentMs: number): void {
     this.#nodeContext.send(from, { kind: 'clock', sentMs, wallMs: Math.max(0, Math.floor(this.#steadyMs())) });
   }
 
-  onResponse(from: NodeId, { sentMs, wallMs }: { readonly sentMs: number; readonly wallMs: number }): void {
-    const { monoMs } = this.#nodeContext.now;
-    const roundTripMs = monoMs - sentMs;
-    // Ignore a response to a request from before this process restarted, or one with an invented `sentMs`.
-    if (roundTripMs < 0 || roundTripMs > bestForMs) return;
-    const sample = { wallOffsetMs: wallMs + roundTripMs / 2 - monoMs, roundTripMs, atMs: monoMs };
-    const known = this.#samples.get(from);
-    const driftMs = known === undefined ? 0 : Math.abs(known.wallOffsetMs - sample.wallOffsetMs);
-    // A slow response is less precise than an earlier fast one, so use it only if that one is old or the clock has
-    // clearly moved.
-    const isBetter =
-      known === undefined ||
-      roundTripMs <= known.roundTripMs ||
-      monoMs - known.atMs > bestForMs ||
-      driftMs > roundTripMs;
-    if (isBetter) this.#samples.set(from, sample);
+  onResponse(from: NodeId, response: TimeResponse): void {
+    const sample = sampleOf(response, this.#nodeContext.now.monoMs);
+    if (sample !== null) this.#samples.record(from, sample);
     this.#cachedMedian = null;
   }
 
@@ -130,12 +123,6 @@ export class Clocks {
   }
 
   #medianAt(now: Now): number {
-    const own = this.#steadyMs() - now.monoMs;
-    const all = [own, ...Array.from(this.#samples.values(), ({ wallOffsetMs }) => wallOffsetMs)].sort((a, b) => a - b);
-    if (all.length < 3) return own;
-    const low = all[Math.ceil(all.length / 2) - 1] as number;
-    const high = all[Math.floor(all.length / 2)] as number;
-    // With an even number of clocks, choose the middle value that is closer to this node's clock.
-    return Math.abs(low - own) <= Math.abs(high - own) ? low : high;
+    return medianOf(this.#steadyMs() - now.monoMs, this.#samples.offsets());
   }
 }

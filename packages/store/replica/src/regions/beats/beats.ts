@@ -149,7 +149,7 @@ export class Beats {
       base,
       isRelayed: false,
       sentMs: Math.floor(now.monoMs),
-      wallMs: Math.max(0, Math.floor(clocks.wallMs())),
+      wallMs: Math.max(0, Math.floor(clocks.regionMs())),
       ack: this.copies.ackOf(region, now.monoMs, liveness.silenceMs(region)),
       streamCount: this.#parts.streamCount(region),
       ...series.changesAfter(base),

@@ -52,8 +52,10 @@ export class Outbound {
   onBeat(from: RegionId, beat: Beat): void {
     this.#replica.nodeContext.clocks.onRegionTime(beat.wallMs);
     if (beat.ack === null || this.#replica.id !== 0 || !this.#parts.beats.isOwnAck(beat)) return;
-    const { now, routes, liveness } = this.#replica.nodeContext;
-    this.#clocks.recordSample(from, { sentMs: beat.ack.sentMs, wallMs: beat.wallMs }, now.monoMs);
+    const { now, routes, liveness, clocks } = this.#replica.nodeContext;
+    const response = { sentMs: beat.ack.sentMs, wallMs: beat.wallMs };
+    this.#clocks.recordSample(from, response, now.monoMs);
+    clocks.regions.record(from, response);
     // Relays hold idle beats, so only a direct round trip measures the network.
     if (!beat.isRelayed && routes.relaysTo(from).length === 0) liveness.recordRoundTrip(from, beat.ack.sentMs);
   }
@@ -73,7 +75,7 @@ export class Outbound {
     const { region } = record;
     const nowMs = nodeContext.clocks.wallMs();
     const remoteWallMs = this.#clocks.estimateWallMs(region, nodeContext.now.monoMs);
-    const clockOffsetMs = remoteWallMs === null ? null : Math.round(remoteWallMs - nowMs) || 0;
+    const clockOffsetMs = remoteWallMs === null ? null : Math.round(remoteWallMs - nodeContext.clocks.regionMs()) || 0;
     // A node without a leader misses new writes, and eviction discards a region's positions.
     if (!canPropose || record.outSince !== null) return { region, writes: null, oldestMs: null, clockOffsetMs };
     const confirmed = this.confirmedPosition(record);

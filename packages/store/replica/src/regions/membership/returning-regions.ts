@@ -123,7 +123,7 @@ export class ReturningRegions {
     this.#replica.linkCounters.logRestarts++;
     const at = {
       ...stampZero,
-      wallMs: Math.max(0, Math.floor(nodeContext.clocks.wallMs())),
+      wallMs: nodeContext.clocks.stampMs(),
       replica: nodeContext.options.replica,
     };
     const keptDots = nodeContext.restored.lastSafeDot(this.#replica.id, origin);

@@ -19,7 +19,7 @@ export interface RoleOrder {
 /** `first` returns partition 0. */
 export function roleOrder(first: () => ReplicaContext, { region, voting }: RoleChoice): RoleOrder {
   const current = (): ReturnType<typeof roleOf> => roleOf(first().state.header.roles, region);
-  const role = orderedRole(current(), voting, first().nodeContext.clocks.wallMs());
+  const role = orderedRole(current(), voting, first().nodeContext.clocks.stampMs());
   return {
     command: { kind: 'regionRoles', roles: new Map([[region, role]]) },
     isCommitted: () => compareRoles(current(), role) >= 0,

@@ -234,8 +234,8 @@ export class Values {
   /** Returns a timestamp above every timestamp in the partition. */
   nextStamp(aheadMs = 0): Stamp {
     const { header } = this.#parts;
-    const stamp = stampAfter(header.clock, this.#batch.wallMs + aheadMs, this.#batch.replica);
-    return stamp;
+    const { wallMs, clampMs, replica } = this.#batch;
+    return stampAfter(header.clock, Math.min(wallMs, clampMs) + aheadMs, replica);
   }
 
   /**
