@@ -10,19 +10,22 @@ test('a region that starts offline a year later limits its timestamps, until an 
   const regions = [{ region: 'region-2', urls: [`ws://127.0.0.1:${absent.node('x').ports[1]}`] }];
   const region = await TestRegion.start(['a'], { regions });
   onTestFinished(() => region.stop());
-  await region.untilLeader();
+  await region.untilReady('a');
   const run = (line: string): ReturnType<typeof skerry> => skerry(endpointOf(region, 'a'), line.split(' '));
   const yearsBehind = async (): Promise<number> => {
     const { version } = JSON.parse((await run('set k v -o json')).out) as { version: string };
     return Math.abs(Math.round((Date.now() - Number.parseInt(version.slice(0, 12), 16)) / yearMs));
   };
+  // A cluster whose regions have never met stays at the previous cluster version.
+  for (const line of ['region evict region-2 --force --yes', 'region declare-first', 'upgrade finalize'])
+    expect(await run(line)).toMatchObject({ code: 0 });
   expect(await yearsBehind()).toBe(0);
   await region.kill('a');
 
   const trueNow = Date.now;
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => trueNow() + yearMs);
   onTestFinished(() => clock.mockRestore());
-  await region.startNode('a', { regions });
+  await region.startNode('a', { regions, bootstrap: ['a'] });
   expect(await yearsBehind()).toBe(1);
   expect((await run('status')).err).toContain('run `skerry region confirm-clock` in region-1');
   expect(await run('region confirm-clock')).toMatchObject({ code: 0, err: '' });

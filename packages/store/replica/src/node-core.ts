@@ -15,6 +15,8 @@ import { KeyReads } from './reads/key-reads.ts';
 import { Lists } from './reads/lists.ts';
 import { Replica } from './replica.ts';
 import { isRaftGroupMessage, type PeerMessage } from './messages/peer-message.ts';
+import type { ClockNotice } from './messages/clock-notices.ts';
+import type { ClockMessage } from './node/timing/clocks.ts';
 import type { StorageSource } from './ports/storage.ts';
 import { LeaderBalancer } from './placement/leader-balancer.ts';
 import { PlacementReconciler } from './placement/placement-reconciler.ts';
@@ -408,13 +410,10 @@ export class NodeCore {
       case 'receivingFrom':
         return this.#nodeContext.routes.recordData(message.region);
       case 'clockAsk':
-        return this.#nodeContext.clocks.onRequest(from, message.sentMs);
       case 'clock':
-        this.#nodeContext.roundTrips.recordSample(from, message.sentMs);
-        return this.#nodeContext.clocks.onResponse(from, message);
       case 'regionClocksAsk':
       case 'regionClocks':
-        return this.#nodeContext.clocks.regions.receive(from, message);
+        return this.#receiveClock(from, message);
       case 'times':
         return this.#host.regionState.time.receive(from, message);
       case 'epoch':
@@ -442,6 +441,14 @@ export class NodeCore {
         // This compiles only if every message without a partition has a case above.
         return this.#receiveForPartition(from, message);
     }
+  }
+
+  #receiveClock(from: NodeId, message: ClockMessage | ClockNotice): void {
+    const { clocks, roundTrips } = this.#nodeContext;
+    if (message.kind === 'clockAsk') return clocks.onRequest(from, message.sentMs);
+    if (message.kind !== 'clock') return clocks.regions.receive(from, message);
+    roundTrips.recordSample(from, message.sentMs);
+    clocks.onResponse(from, message);
   }
 
   #receiveForPartition(from: NodeId, message: Extract<PeerMessage, { partition: PartitionId }>): void {

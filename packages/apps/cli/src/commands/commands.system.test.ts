@@ -424,7 +424,10 @@ describe('server', () => {
       return join(folder.path, file);
     };
     const tls = { tlsCa: write('ca', ca.cert), tlsCert: write('cert', own.cert), tlsKey: write('key', own.key) };
-    const config = write('node.json', JSON.stringify({ ...name, ...tls, dataFolder: join(folder.path, 'data') }));
+    const config = write(
+      'node.json',
+      JSON.stringify({ ...name, ...tls, bootstrap: ['a'], dataFolder: join(folder.path, 'data') }),
+    );
     const run = await runOnce(['server', '--config', config]);
     expect([run.code, run.errors()]).toEqual([1, expect.stringContaining('clock is wrong, correct it') as string]);
   });

@@ -213,7 +213,7 @@ export class DepartureTracker implements RequestOwner {
   }
 
   async #write(prefixes: readonly string[], isRound: boolean): Promise<void> {
-    const { region, runtime, log, stampMs } = this.#options;
+    const { region, log, stampMs } = this.#options;
     const abandoned = [...(isRound ? this.#otherRecords : [])].filter(
       ([, writtenMs]) => stampMs() - writtenMs > 2 * vanishedKeepMs,
     );

@@ -10,7 +10,7 @@ export type ClockContext = RegionClockContext & {
   readonly send: (to: NodeId, message: ClockMessage) => void;
 };
 
-type ClockMessage =
+export type ClockMessage =
   | { readonly kind: 'clockAsk'; readonly sentMs: number }
   | { readonly kind: 'clock'; readonly sentMs: number; readonly wallMs: number };
 
