@@ -15,6 +15,8 @@ import { KeyReads } from './reads/key-reads.ts';
 import { Lists } from './reads/lists.ts';
 import { Replica } from './replica.ts';
 import { isRaftGroupMessage, type PeerMessage } from './messages/peer-message.ts';
+import type { ClockNotice } from './messages/clock-notices.ts';
+import type { ClockMessage } from './node/timing/clocks.ts';
 import type { StorageSource } from './ports/storage.ts';
 import { LeaderBalancer } from './placement/leader-balancer.ts';
 import { PlacementReconciler } from './placement/placement-reconciler.ts';
@@ -173,6 +175,7 @@ export class NodeCore {
     this.#historyGuard.markConflictingReplicas();
     this.#host.regionState.doubts.start();
     this.#restoreWait.start();
+    this.#updateClocks();
     // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
     // other nodes.
     this.#places.tick();
@@ -410,10 +413,10 @@ export class NodeCore {
       case 'receivingFrom':
         return this.#nodeContext.routes.recordData(message.region);
       case 'clockAsk':
-        return this.#nodeContext.clocks.onRequest(from, message.sentMs);
       case 'clock':
-        this.#nodeContext.roundTrips.recordSample(from, message.sentMs);
-        return this.#nodeContext.clocks.onResponse(from, message);
+      case 'regionClocksAsk':
+      case 'regionClocks':
+        return this.#receiveClock(from, message);
       case 'times':
         return this.#host.regionState.time.receive(from, message);
       case 'epoch':
@@ -441,6 +444,14 @@ export class NodeCore {
         // This compiles only if every message without a partition has a case above.
         return this.#receiveForPartition(from, message);
     }
+  }
+
+  #receiveClock(from: NodeId, message: ClockMessage | ClockNotice): void {
+    const { clocks, roundTrips } = this.#nodeContext;
+    if (message.kind === 'clockAsk') return clocks.onRequest(from, message.sentMs);
+    if (message.kind !== 'clock') return clocks.regions.receive(from, message);
+    roundTrips.recordSample(from, message.sentMs);
+    clocks.onResponse(from, message);
   }
 
   #receiveForPartition(from: NodeId, message: Extract<PeerMessage, { partition: PartitionId }>): void {
@@ -586,6 +597,12 @@ export class NodeCore {
     this.#regions.synchronization.setSynchronized();
   }
 
+  /** An operator declares that the region's clock is right. The other nodes learn that from this one. */
+  confirmClock(now: Now): void {
+    this.#nodeContext.now = now;
+    this.#nodeContext.clocks.regions.confirm();
+  }
+
   /** An operator is about to restore a backup into this empty region. */
   prepareRestore(restore: BackupRestore, now: Now): void {
     this.#nodeContext.now = now;
@@ -666,6 +683,7 @@ export class NodeCore {
     schedule.ticks++;
     for (let id = 0; id < this.#replicas.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#replicas[id] as Replica).tick();
+    this.#updateClocks();
     this.#nodeContext.clocks.tick({ mayPause: this.isQuiet && this.#nodeContext.roundTrips.areNegligible });
     const { time } = this.#host.regionState;
     if (time.tick()) this.#repeatNotices();
@@ -688,6 +706,12 @@ export class NodeCore {
     this.#readCache.tick();
     this.#historyReads.tick();
     this.#router.subRequests.tick();
+  }
+
+  #updateClocks(): void {
+    const { regionState, leader } = this.#replicas[0] as Replica;
+    const hasOtherRegions = regionState.regions.size > 0 || regionState.configuredRegions().length > 0;
+    this.#nodeContext.clocks.regions.update({ hasOtherRegions, hasLeader: leader !== null });
   }
 
   /** A congested link drops messages, and peers would otherwise keep their outdated view of this node until they reconnect. */

@@ -41,7 +41,7 @@ export function nodeWarnings(
     ...(core === null ? [] : olderDisksWarnings(config.region, core.status.olderDisks(), access.nowMs())),
     ...(core?.status.placementWarnings() ?? []),
     ...(core?.status.housekeepingStalls().map(housekeepingWarning) ?? []),
-    ...(core === null ? [] : clockWarnings(config.node, core.status.clockStatus())),
+    ...(core === null ? [] : clockWarnings(config, core.status.clockStatus())),
     ...regionClockWarnings(config.region, regions),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),

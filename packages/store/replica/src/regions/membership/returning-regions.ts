@@ -124,7 +124,7 @@ export class ReturningRegions {
     const kind = proposals.isLogRestored && nodeContext.restored.isSurvivor ? 'nextLogKeepingLeases' : 'nextLog';
     const at = {
       ...stampZero,
-      wallMs: Math.max(0, Math.floor(nodeContext.clocks.wallMs())),
+      wallMs: nodeContext.clocks.stampMs(),
       replica: nodeContext.options.replica,
     };
     const keptDots = nodeContext.restored.lastSafeDot(this.#replica.id, origin);
