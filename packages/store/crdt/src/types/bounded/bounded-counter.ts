@@ -1,7 +1,7 @@
 import { assertPresent } from '@skerry/base';
 import { decodeDots, encodeDots, sortedEntries, writeDelta } from '../../dot-store.ts';
 import type { DotEntry } from '../../dot-entries.ts';
-import { dotToText, type Dot } from '../../dot.ts';
+import { dotToText, equalDots, type Dot } from '../../dot.ts';
 import { lifetimeOfWrite } from '../../lifetime.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from '../../stamp.ts';
@@ -18,7 +18,7 @@ import {
   totalOf,
   type Account,
 } from './accounts.ts';
-import { bequeathed, mergeVersions, withTally, type AccountVersion } from './forks.ts';
+import { bequeathed, heirAmong, mergeVersions, ownBalance, withTally, type AccountVersion } from './forks.ts';
 
 /** An account as its region last wrote it. */
 interface AccountEntry {
@@ -126,7 +126,7 @@ export const boundedCounter: TypeDescription<
   view(state) {
     const accounts = accountsIn(liveEntries(state));
     const regions = new Map<string, bigint>();
-    for (const { region, left } of accounts) regions.set(region, (regions.get(region) ?? 0n) + left);
+    for (const one of accounts) regions.set(one.region, (regions.get(one.region) ?? 0n) + ownBalance(one, accounts));
     return {
       type: 'boundedCounter',
       total: totalOf(accounts).toString(),
@@ -163,6 +163,8 @@ interface RegionAccounts {
   readonly others: readonly Account[];
   /** The accounts of ended logs and evicted regions, and any further ones of this region. Their earlier transfers can still be credited. */
   readonly gone: readonly Account[];
+  /** This region's further accounts, which other regions count like any other. */
+  readonly siblings: readonly Account[];
   /** When a user last added or took. */
   readonly usedAt: Stamp;
   /** The writes that the next write replaces. */
@@ -175,17 +177,21 @@ function regionAccounts(state: BoundedCounterState | null, { dot, home }: Writer
   const isOwn = ({ dot: { replica } }: DotEntry<AccountEntry>): boolean =>
     replica === dot.replica || writerRegion.isOwn?.(replica) === true;
   const own = accountsIn(living.filter(isOwn));
-  const mine = own.at(-1) ?? openAccount(dot, writerRegion.region);
+  const mine = heirAmong(own) ?? openAccount(dot, writerRegion.region);
   const foreign = living.filter((entry) => !isOwn(entry));
   const others = foreign.filter((entry) => !writerRegion.isGone(entry.dot.replica));
-  const kept = foreign.filter(
-    (entry) => others.includes(entry) || writerRegion.mayReturn?.(entry.dot.replica) === true,
+  const kept = living.filter((entry) =>
+    isOwn(entry)
+      ? !equalDots(entry.payload.account.name, mine.name)
+      : others.includes(entry) || writerRegion.mayReturn?.(entry.dot.replica) === true,
   );
   const all = state === null ? [] : sortedEntries(state.writes);
-  const inherited = own.slice(0, -1).map((account) => bequeathed(account, mine, accountsIn(living)));
+  const siblings = own.filter((account) => account !== mine);
+  const inherited = siblings.length === 0 ? [] : bequeathed(siblings, mine, accountsIn(living));
   return {
     mine,
     isNew: own.length === 0,
+    siblings,
     others: accountsIn(others),
     gone: [...accountsIn(foreign.filter((entry) => !others.includes(entry))), ...inherited],
     usedAt: living.map(({ payload }) => payload.usedAt).reduce(stampMax, stampZero),
@@ -213,7 +219,7 @@ function prepare(
   writer: Writer,
 ): BoundedCounterOperation | null {
   if (request.action !== 'add' && isWithheld(writer)) return null;
-  const { mine, isNew, others, gone, usedAt, observed } = regionAccounts(state, writer);
+  const { mine, isNew, others, siblings, gone, usedAt, observed } = regionAccounts(state, writer);
   const credited = receiveTransfers(mine, [...others, ...gone], request.action === 'add' ? BigInt(request.amount) : 0n);
   const { left } = credited;
   let next = credited;
@@ -226,7 +232,7 @@ function prepare(
     hasAsked = !isUserChange && left < amount;
     if (request.action === 'add') next = { ...credited, left: left + amount };
     else if (isUserChange) next = take(credited, amount);
-    else if (hasAsked) next = recordDemand(credited, others, amount);
+    else if (hasAsked) next = recordDemand(credited, [...others, ...siblings], amount);
     next = withTally(next, writer.dot.replica, next.left - left);
   }
   next = dropImpossibleDemand(next, others);

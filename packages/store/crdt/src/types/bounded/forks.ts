@@ -47,11 +47,31 @@ export function mergeVersions(versions: readonly [AccountVersion, ...AccountVers
   return { ...first, left: left > 0n ? left : 0n, given, received };
 }
 
-/** The account as if it had given all that it has to `heir`. A region has two accounts if it opened one on each side of a fork. */
-export function bequeathed(account: Account, heir: Account, all: readonly Account[]): Account {
+/**
+ * Chooses the account that a region continues. It has several if it opened one on each side of a fork. The others stay, because
+ * transfers to them may be on their way, and the heir receives whatever they hold.
+ */
+export function heirAmong(own: readonly Account[]): Account | undefined {
+  return own.findLast(({ name }) => !own.some(({ received }) => received.has(dotToText(name)))) ?? own.at(-1);
+}
+
+/** The heir's sibling accounts, as if the first one had given it all that they hold together. */
+export function bequeathed(siblings: readonly Account[], heir: Account, all: readonly Account[]): Account[] {
   const name = dotToText(heir.name);
-  const amount = (account.given.get(name) ?? 0n) + account.left + amountInTransit(account, all);
-  return { ...account, left: 0n, given: new Map(account.given).set(name, amount) };
+  const pool = siblings.reduce(
+    (sum, one) => sum + one.left + amountInTransit(one, all) + (one.given.get(name) ?? 0n),
+    0n,
+  );
+  return siblings.map((one, at) => ({ ...one, given: new Map([[name, at === 0 && pool > 0n ? pool : 0n]]) }));
+}
+
+/** The balance of an account, without what it has inherited from the siblings that still show that amount. */
+export function ownBalance(account: Account, all: readonly Account[]): bigint {
+  const inTransit = amountInTransit(
+    account,
+    all.filter(({ region }) => region === account.region),
+  );
+  return account.left + (inTransit < 0n ? inTransit : 0n);
 }
 
 function largestOf(all: readonly Account['given'][]): Account['given'] {
