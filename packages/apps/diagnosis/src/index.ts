@@ -26,6 +26,7 @@ export {
   regionsOf,
   type RegionView,
   toleratedFailures,
+  brokenPeerLinks,
 } from './map.ts';
 export { fewRegionsMax, isServing, linksBetween, type Overview, overviewOf, votersReachedFrom } from './overview.ts';
 export type { NodeEvent, NodeStatus, PartitionStatus, VotingRegions } from './status.ts';

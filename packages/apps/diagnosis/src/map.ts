@@ -158,16 +158,11 @@ export function ledBy({ partitions }: RegionView, node: string): number {
 }
 
 /** Returns how many voters the weakest partition has beyond a quorum. It is negative if a partition has no quorum. */
-export function spareVoters(
-  { nodes, partitions }: RegionView,
-  counts: (node: NodeView, partition: PartitionView) => boolean,
-): number {
-  const spare = partitions.map((partition) => {
-    const { voters } = partition;
-    return (
-      nodes.filter((node) => voters.includes(node.name) && counts(node, partition)).length - majorityOf(voters.length)
-    );
-  });
+export function spareVoters({ nodes, partitions }: RegionView): number {
+  const spare = partitions.map(
+    ({ voters }) =>
+      nodes.filter((node) => voters.includes(node.name) && isRunning(node)).length - majorityOf(voters.length),
+  );
   return spare.length === 0 ? -1 : Math.min(...spare);
 }
 
@@ -179,16 +174,39 @@ export function isRunning({ presence, status }: NodeView): boolean {
   return presence === 'up' ? typeof status?.notReady !== 'string' : presence !== 'down';
 }
 
+/** False if either node reports that it has no connection to the other. */
+function areConnected(a: NodeView, b: NodeView): boolean {
+  const lacks = (node: NodeView, peer: NodeView): boolean =>
+    answers(node) && node.status?.connectedPeers.includes(peer.name) === false;
+  return a === b || !(lacks(a, b) || lacks(b, a));
+}
+
+/** The pairs of nodes that both work with the leader, but have no connection to each other. */
+export function brokenPeerLinks({ state, nodes }: RegionView): (readonly [NodeView, NodeView])[] {
+  if (state !== 'up') return [];
+  const working = nodes.filter(({ presence, status }) =>
+    presence === 'up' && status !== null
+      ? hasQuorum(status) && !status.stopping && typeof status.notReady !== 'string'
+      : presence === 'hidden',
+  );
+  return working.flatMap((a, at) =>
+    working.slice(at + 1).flatMap((b) => (areConnected(a, b) ? [] : [[a, b] as const])),
+  );
+}
+
 /** How many more nodes can fail, whichever they are, before a partition loses its quorum. Null if the region cannot be observed. */
-export function toleratedFailures(region: RegionView): number | null {
-  if (region.state === 'hidden' || region.state === 'connecting') return null;
-  const statuses = statusesOf(region.nodes);
-  const spare = spareVoters(region, (node, { leader }) => {
-    if (!isRunning(node) || (node.presence === 'up' && node.status?.storageFull === true)) return false;
-    const peers = statuses.find((status) => status.node === leader)?.connectedPeers;
-    return node.name === leader || peers === undefined || peers.includes(node.name);
+export function toleratedFailures({ state, nodes, partitions }: RegionView): number | null {
+  if (state === 'hidden' || state === 'connecting') return null;
+  const usable = nodes.filter((node) => isRunning(node) && !(node.presence === 'up' && node.status?.storageFull));
+  const counts = partitions.map(({ voters }) => {
+    const live = usable.filter(({ name }) => voters.includes(name));
+    // A leader needs its own connections to a majority. So n failures are safe if n + 1 voters have n connections to spare.
+    const spare = live
+      .map((node) => live.filter((peer) => areConnected(node, peer)).length - majorityOf(voters.length))
+      .toSorted((a, b) => b - a);
+    return Math.max(0, spare.filter((count, failures) => count >= failures).length - 1);
   });
-  return Math.max(0, spare);
+  return counts.length === 0 ? 0 : Math.min(...counts);
 }
 
 /** A region, with what its nodes report about its links. */

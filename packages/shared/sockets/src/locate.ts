@@ -135,6 +135,8 @@ async function probe(
     };
   } catch (error) {
     if (timeout.aborted) return { problem: `no response within ${timeoutMs} ms` };
+    if ((signal.reason as Error | undefined)?.name === 'TimeoutError')
+      return { problem: 'no response before the timeout' };
     const { cause, message } = error as Error;
     return { problem: `unreachable (${(cause as NodeJS.ErrnoException | undefined)?.code ?? message})` };
   }

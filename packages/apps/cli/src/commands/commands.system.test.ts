@@ -152,6 +152,31 @@ describe('status', () => {
     expect(await warnings(Date.UTC(2100, 0))).toContain('The clock of region-1-1 shows 2100-01-01T00:00:00.000Z');
   });
 
+  test('says that the other regions are up', async () => {
+    const regions = ['self', 'up'].map((state, at) => ({
+      region: `region-${at + 1}`,
+      state,
+      nodes: [],
+      partitions: [],
+    }));
+    const partitions = [{ ...partition(true), voters: ['region-1-1'] }];
+    const run = await statusWith(await admin({ partitions, regions, connectedPeers: [], cut: [], cutRegions: [] }));
+    expect(run.errors()).toContain('2 of 2 regions are up, linked directly and not lagging.');
+  });
+
+  test('stops waiting for a silent node after --timeout, and exits with 3', async () => {
+    const silent = createServer(() => {});
+    await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
+    closing.push(() => silent.close());
+    const cli = await startCli();
+    const adminUrl = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    cli.script = (db) => ({ members: db.members.map((member) => ({ ...member, clientUrl: adminUrl, adminUrl })) });
+    expect(await cli.line('status --timeout 100')).toMatchObject({
+      code: 3,
+      out: expect.stringContaining('no response before the timeout'),
+    });
+  });
+
   test('exits with 2 when no node has a quorum', async () => {
     const alone = await admin({ storageFull: false, partitions: [partition(false)] });
     expect((await statusWith(alone)).code).toBe(2);

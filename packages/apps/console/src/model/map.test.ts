@@ -1,6 +1,7 @@
 import { overviewOf, type PartitionStatus, regionsOf, toleratedFailures } from '@skerry/diagnosis';
 import { clusterOf, clusterWith, type Faults, nodesOf, partitionOf, type Shape } from '@skerry/diagnosis/testing';
 import { expect, test } from 'vitest';
+import { rosterOf } from './roster.ts';
 import { tilesOf } from './summary.ts';
 
 const five = { a: 5 };
@@ -17,6 +18,12 @@ test.each<readonly [string, Faults, number]>([
   ['one dead voter', { dead: ['a-5'] }, 1],
   ['a voter that only the browser cannot reach', { hidden: ['a-5'] }, 2],
   ['an isolated voter', { isolated: ['a-5'] }, 1],
+  ['one cut between followers', { cutPeers: ['a-4 a-5'] }, 2],
+  [
+    'two followers that reach only the leader',
+    { cutPeers: ['a-2 a-4', 'a-3 a-4', 'a-2 a-5', 'a-3 a-5', 'a-4 a-5'] },
+    0,
+  ],
   ['a voter that lost its disk', { change: { 'a-5': { notReady: 'no data' } } }, 1],
   ['three voters and two learners', { change: withVoters(['a-1', 'a-2', 'a-3']) }, 1],
   ['a dead learner', { dead: ['a-5'], change: withVoters(['a-1', 'a-2', 'a-3']) }, 1],
@@ -55,4 +62,13 @@ test('the count of unconfirmed writes is unknown for a dead region, and known fo
     'Unconfirmed writes': '≥ 14',
   });
   expect(tiles({ dead: ['b-1'] })['Unconfirmed writes']).toBe('unknown');
+});
+
+test('a region whose two followers have no link is not healthy, and tolerates no failure', () => {
+  const faults = { cutPeers: ['a-2 a-3'] };
+  expect(tiles(faults, { a: 3 })['Node failures tolerated']).toBe('0');
+  expect(rosterOf(overviewOf(clusterWith(shape, faults)))[0]).toMatchObject({
+    conditions: ['link down'],
+    details: ['a-2 to a-3'],
+  });
 });

@@ -1,5 +1,6 @@
 import {
   attribute,
+  brokenPeerLinks,
   canLink,
   compareNames,
   durationText,
@@ -33,7 +34,7 @@ export interface RosterEntry {
   readonly region: RegionView | null;
   /** Worst first, and empty for a healthy region. */
   readonly conditions: readonly Condition[];
-  /** The relays and the lag, where they apply. */
+  /** The broken links inside the region, the relays and the lag, where they apply. */
   readonly details: readonly string[];
   /** Null if the region does not vote, or the voters are unknown. */
   readonly vote: 'voter' | 'catching up' | null;
@@ -59,11 +60,12 @@ export function rosterOf(overview: Overview): RosterEntry[] {
   const byName = new Map(regions.map((region) => [region.name, region]));
   return [...new Set([...byName.keys(), ...evicted])].toSorted(compareNames).map((name) => {
     const region = byName.get(name) ?? null;
+    const peerLinks = region === null ? [] : brokenPeerLinks(region).map(([a, b]) => `${a.name} to ${b.name}`);
     const applies: Readonly<Record<Condition, boolean>> = {
       down: region?.state === 'down',
       'no leader': region?.state === 'leaderless',
       partitioned: apart.has(name),
-      'link down': broken.has(name),
+      'link down': broken.has(name) || peerLinks.length > 0,
       'not synchronized': region?.isSynchronized === false,
       indirect: indirect.has(name),
       lagging: late.has(name),
@@ -75,7 +77,11 @@ export function rosterOf(overview: Overview): RosterEntry[] {
       name,
       region,
       conditions: conditions.filter((condition) => applies[condition]),
-      details: [...relayText(name, indirect.get(name)), ...lagText(late.get(name))],
+      details: [
+        ...(peerLinks.length === 0 ? [] : [shortListText(peerLinks, 2)]),
+        ...relayText(name, indirect.get(name)),
+        ...lagText(late.get(name)),
+      ],
       vote: voter === undefined ? null : voter.counts ? 'voter' : 'catching up',
     };
   });

@@ -32,6 +32,12 @@ describe.each([
     ['no fault', {}, []],
     ['a dead node', { dead: ['a-1'] }, ['Node a-1 is down']],
     ['an isolated node', { isolated: ['a-1'] }, ['Node a-1 is partitioned from its region']],
+    ['a cut between two followers', { cutPeers: ['a-2 a-3'] }, ['The link between a-2 and a-3 is down']],
+    [
+      'such a cut, with one end hidden from the browser',
+      { cutPeers: ['a-2 a-3'], hidden: ['a-3'] },
+      ['The link between a-2 and a-3 is down', 'This browser cannot reach a-3'],
+    ],
     ['a lost quorum', { dead: ['b-1', 'b-2'] }, ['Region b has lost its quorum: b-1 and b-2 are down']],
     ['a region split three ways', { isolated: regionB }, ['Region b cannot elect a leader']],
     ['a dead region', { dead: regionB }, ['Region b is down or unreachable']],

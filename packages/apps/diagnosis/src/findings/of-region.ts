@@ -1,5 +1,6 @@
 import { statusesOf } from '../cluster.ts';
 import {
+  brokenPeerLinks,
   hasQuorum,
   isRunning,
   type NodeView,
@@ -9,7 +10,7 @@ import {
   toleratedFailures,
 } from '../map.ts';
 import { isServing, type Overview, regionsWithMajority } from '../overview.ts';
-import { countText } from '../text.ts';
+import { countText, shortListText } from '../text.ts';
 import {
   downSince,
   faultStarts,
@@ -41,11 +42,12 @@ export function regionFindings(region: RegionView, overview: Overview): Finding[
     ...warnings(region),
   ];
   const failed = region.nodes.filter((node) => !isRunning(node));
-  if (failed.length > 0 && spareVoters(region, isRunning) < 0) return [quorumLost(region, failed, overview), ...others];
+  if (failed.length > 0 && spareVoters(region) < 0) return [quorumLost(region, failed, overview), ...others];
   const isStalled = region.nodes.some(isDiskStalled);
   return [
     ...(region.state === 'leaderless' && !isStalled ? [noLeader(region, overview)] : []),
     ...region.nodes.flatMap((node) => nodeFindings(node, region)),
+    ...peerLinksDown(region),
     ...others,
   ];
 }
@@ -181,6 +183,28 @@ function partitioned(node: NodeView, region: RegionView): Finding {
     mayBeTransient: !isInjected,
     nodes: [node.id],
   };
+}
+
+function peerLinksDown(region: RegionView): Finding[] {
+  const pairs = brokenPeerLinks(region);
+  if (pairs.length === 0) return [];
+  const isInjected = statusesOf(pairs.flat()).some(({ cut }) => cut.length > 0);
+  const names = shortListText(pairs.map(([a, b]) => `between ${a.name} and ${b.name}`));
+  return [
+    {
+      id: `peer-links ${region.name}`,
+      severity: 'warning',
+      title: pairs.length === 1 ? `The link ${names} is down` : `The links ${names} are down`,
+      effect: `Calls still work, but nodes without a link cannot elect each other if the leader fails. ${toleranceEffect(region)}`,
+      nextStep: isInjected
+        ? healStep
+        : 'Check the network between the peer ports of these nodes. Their logs say why the connection fails.',
+      startedAtMs: null,
+      // A node that has just started is still connecting.
+      mayBeTransient: !isInjected,
+      nodes: [...new Set(pairs.flat().map(({ id }) => id))],
+    },
+  ];
 }
 
 function isDiskStalled({ presence, status }: NodeView): boolean {

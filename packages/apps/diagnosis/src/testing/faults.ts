@@ -7,6 +7,8 @@ export interface Faults {
   readonly dead?: readonly string[];
   /** Running nodes that cannot reach their peers. */
   readonly isolated?: readonly string[];
+  /** Pairs of followers without a connection, such as `a-2 a-3`. */
+  readonly cutPeers?: readonly string[];
   /** Running nodes that only the browser cannot reach. */
   readonly hidden?: readonly string[];
   /** Pairs of regions, such as `a b`. */
@@ -74,7 +76,11 @@ export function statusWith(shape: Shape, node: string, faults: Faults): NodeStat
   return {
     ...healthy,
     connectedPeers: healthy.connectedPeers.filter(
-      (peer) => !dead.includes(peer) && !isolated.includes(peer) && !isolated.includes(node),
+      (peer) =>
+        !dead.includes(peer) &&
+        !isolated.includes(peer) &&
+        !isolated.includes(node) &&
+        faults.cutPeers?.includes([node, peer].toSorted().join(' ')) !== true,
     ),
     partitions: [partitionOf(node, membersOf(own), { leader, quorum, role: leader === node ? 'leader' : 'follower' })],
     regions: healthy.regions.map(view),

@@ -4,10 +4,17 @@ import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { locate, type AdminConnection } from '../../shared/cluster/admin.ts';
 import { connectedMembers } from '../../shared/cluster/client-invocation.ts';
+import { seesOtherRegions } from '../../shared/cluster/lag.ts';
 import { formatJson, formatTable, visible } from '../../shared/output/format.ts';
-import { conditionsOf, fewRegionsMax, regionSummary } from '../../shared/regions/summary.ts';
+import { regionSummary } from '../../shared/regions/summary.ts';
 import { askOtherRegions, troubleText, type NodeReply } from './trouble.ts';
-import { onInvocation, withConnection, type CliContext, type Invocation } from '../../shared/invocation/command.ts';
+import {
+  onInvocation,
+  parseDelay,
+  withConnection,
+  type CliContext,
+  type Invocation,
+} from '../../shared/invocation/command.ts';
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 interface DetailedNodeStatus extends NodeStatus {
@@ -33,29 +40,39 @@ interface Row extends MemberReply {
 }
 
 export function statusCommand(context: CliContext): Command {
-  const command = withConnection(new Command('status')).addHelpText(
-    'after',
-    `
-The text also names the trouble of other regions, such as a halt or a full disk, and the regions that could not be asked.
+  const command = withConnection(new Command('status'))
+    .option('--timeout <ms>', 'print what is known after this many milliseconds, or a duration such as 2s', parseDelay)
+    .addHelpText(
+      'after',
+      `
+The text also says which regions are up. It names broken links between nodes, the trouble of other regions,
+such as a halt or a full disk, and the regions that could not be asked.
 It lists the unhealthy, missing and waiting instances, the open rollouts and the freezes that the token may see.
 None of that changes the exit code. To get the instances and rollouts as JSON, run skerry rollout ls -o json.
+If --timeout ends before any node has reported a quorum, the exit code is 3.
 
 Example:
   skerry status -o json`,
-  );
-  return onInvocation<ConnectionFlags>(context, command, async (invocation) => {
+    );
+  return onInvocation<ConnectionFlags & { timeout?: number }>(context, command, async (invocation, { timeout }) => {
     const { db, terminal, output } = invocation;
     const members = connectedMembers(invocation);
     const region = db.connection?.region ?? null;
-    const connection = { db, signal: terminal.interrupted, credentials: context.credentials };
+    const deadline = timeout === undefined ? new AbortController().signal : AbortSignal.timeout(timeout);
+    const connection = {
+      db,
+      signal: AbortSignal.any([terminal.interrupted, deadline]),
+      credentials: context.credentials,
+    };
     const asked = members.map(async (member): Promise<MemberReply> => {
       const located = await locate({ ...member, region: region ?? '' }, connection);
       return { member, reply: 'problem' in located ? located : (located.status as DetailedNodeStatus) };
     });
-    const trouble = output === 'json' ? '' : troubleElsewhere(asked, connection);
+    const trouble = output === 'json' ? '' : findTrouble(asked, connection);
     const replies = await Promise.all(asked);
     const repliedAtMs = Date.now();
     const isAvailable = hasQuorum(replies.map(({ reply }) => reply));
+    const failure = deadline.aborted ? exitCode.timeout : exitCode.refused;
     if (output === 'json') {
       const all = replies.map(({ member, reply }) => {
         return { ...member, region, ...('problem' in reply ? reply : { status: reply }) };
@@ -65,7 +82,7 @@ Example:
       terminal.out(statusTable(replies.flatMap(rowsOf)));
       terminal.err(otherRegionsText(replies.map(({ reply }) => reply)));
       const { deliveryStatusText } = await import('../../delivery/shared/rollout/delivery-status.ts');
-      terminal.out(await deliveryStatusText(db, { hasQuorum: isAvailable, signal: terminal.interrupted }));
+      terminal.out(await deliveryStatusText(db, { hasQuorum: isAvailable, signal: terminal.interrupted, deadline }));
     }
     if (members.length === 0)
       terminal.err(
@@ -89,12 +106,12 @@ Example:
       ),
     );
     terminal.err(await trouble);
-    return isAvailable ? exitCode.valid : exitCode.refused;
+    return isAvailable ? exitCode.valid : failure;
   });
 }
 
 /** Asks the other regions as soon as one member has listed them, so that a silent member does not delay that. */
-async function troubleElsewhere(
+async function findTrouble(
   asked: readonly Promise<MemberReply>[],
   connection: AdminConnection & Pick<Invocation, 'db'>,
 ): Promise<string> {
@@ -108,7 +125,7 @@ async function troubleElsewhere(
       each.then(({ reply }) => ('problem' in reply ? Promise.reject(new Error(reply.problem)) : reply)),
     ),
   ).catch(() => null);
-  if ((first?.regions ?? connection.db.knownRegions).length <= 1) return '';
+  if (first?.regions === undefined && connection.db.knownRegions.length <= 1) return '';
   const others = first === null ? [] : await askOtherRegions(first, connection);
   return troubleText(region, [...(await Promise.all(own)), ...others]);
 }
@@ -136,14 +153,12 @@ function clockWarning(replies: readonly Reply[], nowMs: number): string {
   );
 }
 
-/** Summarizes the regions if there are many, or if one needs attention. A node without a quorum cannot tell their state. */
+/** Summarizes the regions, if there are several and a node can tell their state. */
 function otherRegionsText(replies: readonly Reply[]): string {
-  const statuses = replies.flatMap((reply) =>
-    'problem' in reply || !reply.partitions.every(({ quorum }) => quorum) ? [] : [reply],
-  );
+  const statuses = replies.flatMap((reply) => ('problem' in reply || !seesOtherRegions(reply) ? [] : [reply]));
   const { regions = [], votingRegions } =
     statuses.find(({ partitions }) => partitions[0]?.role === 'leader') ?? statuses[0] ?? {};
-  if (regions.length <= fewRegionsMax && regions.every((status) => conditionsOf(status).length === 0)) return '';
+  if (regions.length <= 1) return '';
   return `\n${regionSummary(regions, votingRegions?.voters.map(({ region }) => region) ?? null)}`;
 }
 

@@ -33,6 +33,9 @@ test.each<readonly [string, Faults, readonly string[]]>([
   ['a full disk', { change: { 'b-2': { storageFull: true } } }, ['Trouble in b: The disk of b-2 is full.']],
   ['a halt', { change: { 'c-1': { warnings: [halt] } } }, ['Trouble in c: A replica has halted.']],
   ['a dead node', { dead: ['b-3'] }, ['Trouble in b: Node b-3 is down.']],
+  ['a cut between own followers', { cutPeers: ['a-2 a-3'] }, ['Trouble in a: The link between a-2 and a-3 is down.']],
+  ['a cut between other followers', { cutPeers: ['b-2 b-3'] }, ['Trouble in b: The link between b-2 and b-3 is down.']],
+  ['an own node without links', { isolated: ['a-3'] }, ['Trouble in a: Node a-3 is partitioned from its region.']],
   ['a broken link', { cutLinks: ['b c'] }, ['Trouble: The link between b and c is down.']],
   [
     'a lost region',

@@ -23,6 +23,9 @@ export interface NodeReply {
 /** A finding, and all regions that have it. */
 type FindingGroup = Finding & { readonly regions: string[] };
 
+/** The ids of the findings about the links inside a region, which the table of `status` does not show. */
+const missingLinkIds = /^(?:peer-links|partitioned) /;
+
 /** Asks every node that `own` lists for the other regions. An evicted region is no longer expected to respond. */
 export function askOtherRegions(own: NodeStatus, connection: AdminConnection): Promise<NodeReply[]> {
   const others = own.regions.filter(({ state }) => state === 'up' || state === 'down');
@@ -36,7 +39,7 @@ export function askOtherRegions(own: NodeStatus, connection: AdminConnection): P
   );
 }
 
-/** Leaves out the faults inside `ownRegion`, which the table and the warnings of `status` already show. */
+/** Leaves out the faults inside `ownRegion` that the table and the warnings of `status` already show. */
 export function troubleText(ownRegion: string, replies: readonly NodeReply[]): string {
   const statuses = replies.flatMap(({ reply }) => ('problem' in reply ? [] : [reply]));
   if (statuses.length === 0) return `\nCould not ask other regions, because no node of ${ownRegion} gave its status.\n`;
@@ -63,7 +66,7 @@ function findingsToShow(cluster: Cluster, ownRegion: string): FindingGroup[] {
     const { id, region, nodes = [], title, effect, nextStep } = finding;
     const isShown = region === ownRegion || ownWarnings.has(effect) || (nodes.length > 0 && nodes.every(isOwnNode));
     // The finding `hidden` speaks of a browser, and `unaskedLines` replaces it. `status` warns of `first-voters` itself.
-    if (isShown || id === 'hidden' || id === 'first-voters') continue;
+    if ((isShown && !missingLinkIds.test(id)) || id === 'hidden' || id === 'first-voters') continue;
     const key = JSON.stringify([title, effect, nextStep]);
     const group = groups.get(key) ?? { ...finding, regions: [] };
     groups.set(key, group);

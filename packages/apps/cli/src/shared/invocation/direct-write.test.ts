@@ -1,4 +1,5 @@
 import { SkerryError, type CallOptions } from '@skerry/client';
+import { plantBug } from '@skerry/testing/internal';
 import { describe, expect, test, beforeAll } from 'vitest';
 import { listCommands } from '../../testing/command-tree.ts';
 import { fillDisks, takeDown, writeConcurrently } from '../../testing/faults.ts';
@@ -125,6 +126,24 @@ test('the warning of a region that is down changes no output, and is left out if
     err: expect.not.stringContaining('Warning'),
   });
 });
+
+test.each(['has a halted replica', 'has no quorum'])(
+  'a local write on a node that %s does not call the other regions down',
+  async (fault) => {
+    const isHalt = fault.includes('halted');
+    const cli = await startCli({ nodes: [isHalt ? 1 : 2, 1] });
+    await cli.cluster.converged();
+    if (isHalt) {
+      plantBug(cli.cluster, { kind: 'throw', key: 'bad', value: 'poison', message: 'cannot apply' });
+      await cli.line('kv set bad poison --no-wait');
+    }
+    await takeDown(cli, ...(isHalt ? [] : ['region-1-2']));
+    expect(await cli.line('kv set k v --local')).toMatchObject({
+      code: 0,
+      err: `Warning: region-1-1 ${fault}, so other regions may get this change only later; skerry status shows why\n`,
+    });
+  },
+);
 
 test('a write warns of a region that is up but lags', async () => {
   const cli = await startCli({ nodes: [1, 1, 1] });

@@ -4,7 +4,7 @@ import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
 import type { Regions } from '../cluster/call-options.ts';
 import { readClusterClock } from '../cluster/cluster-clock.ts';
-import { lagMsMax } from '../cluster/lag.ts';
+import { lagMsMax, seesOtherRegions } from '../cluster/lag.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { DeadlineFlags, Invocation } from './command.ts';
 import type { ExpiryFlags } from './expiry-flags.ts';
@@ -109,8 +109,17 @@ export async function warnOfLateRegions(
 ): Promise<void> {
   const cancel = db.runtime.setTimer(regionsWaitMsMax, () => read.request.abort());
   const regions = await read.regions;
+  const silent = regions.flatMap(({ region, state }) => (state === 'down' ? [region] : []));
+  const own = silent.length === 0 ? null : await db.status({ signal: read.request.signal }).catch(() => null);
   cancel();
-  const down = new Set([...unreachable, ...regions.flatMap(({ region, state }) => (state === 'down' ? [region] : []))]);
+  if (own !== null && !seesOtherRegions(own)) {
+    const fault = own.partitions.some(({ role }) => role === 'halted') ? 'has a halted replica' : 'has no quorum';
+    terminal.err(
+      `Warning: ${visible(own.node)} ${fault}, so other regions may get this change only later; skerry status shows why\n`,
+    );
+    return;
+  }
+  const down = new Set([...unreachable, ...silent]);
   const lagging = regions.flatMap(({ region, state, unconfirmed }) =>
     state === 'up' && (unconfirmed?.oldestMs ?? 0) > lagMsMax ? [region] : [],
   );
@@ -122,7 +131,6 @@ export async function warnOfLateRegions(
       `Warning: ${cause}, and ${gets} this change only later. Clients there may see the old state until then${advice}\n`,
     );
   };
-  // A node without a quorum exchanges nothing with other regions, although they are up.
   warn([...down], 'down or unreachable from here');
   warn(
     lagging.filter((region) => !down.has(region)),

@@ -18,16 +18,21 @@ const waitMsMax = { overview: 5_000, withoutQuorum: 1_000 };
 
 export async function deliveryStatusText(
   db: StatusClient,
-  { hasQuorum, signal }: { readonly hasQuorum: boolean; readonly signal: AbortSignal },
+  {
+    hasQuorum,
+    signal,
+    deadline,
+  }: { readonly hasQuorum: boolean; readonly signal: AbortSignal; readonly deadline?: AbortSignal },
 ): Promise<string> {
   const late = new AbortController();
   const timeoutMs = hasQuorum ? waitMsMax.overview : waitMsMax.withoutQuorum;
   const cancel = db.runtime.setTimer(timeoutMs, () => late.abort());
-  const call = { blocking: true, signal: AbortSignal.any([signal, late.signal]) };
+  const call = { blocking: true, signal: AbortSignal.any([signal, late.signal, deadline ?? signal]) };
   const orUnknown =
     (subject: string) =>
     (error: unknown): string => {
       if (!isTypedError(error) || signal.aborted) throw error;
+      if (deadline?.aborted === true) return `${subject} are unknown: --timeout has ended\n`;
       const cause = late.signal.aborted ? `reading them took over ${timeoutMs / 1_000} s` : visible(error.message);
       return error.code === 'FORBIDDEN' ? '' : `${subject} are unknown: ${cause}\n`;
     };
