@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
+import { freePorts } from '../../support/ports.ts';
 import { Admin, streamName } from './admin.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, twoRegions, until } from './party.ts';
@@ -43,6 +44,28 @@ describe.skipIf(!hasNatsServer)("JetStream's limits", () => {
       (await admin.streams.list().next()).map(({ config }) => config.max_bytes).sort();
     await expect.poll(sizes, eventually).toEqual([3 * mib, 4 * mib]);
     await expect.poll(status, eventually).not.toContain('no storage left');
+  });
+
+  test("a region's stream stays in its own NATS cluster, although another has more storage", async () => {
+    const ports = await freePorts(4);
+    const address = (at: number): string => `127.0.0.1:${ports[at]}`;
+    const gateways = `[{ name: small, url: "nats://${address(1)}" }, { name: large, url: "nats://${address(3)}" }]`;
+    const start = (name: string, at: number, size: string): Promise<NatsServer> =>
+      NatsServer.start({
+        config: `${listen}server_name: ${name}
+          jetstream { store_dir: $NATS_STORE, max_file_store: ${size} }
+          cluster { name: ${name}, listen: "${address(at)}", routes: ["nats://${address(at)}"] }
+          gateway { name: ${name}, listen: "${address(at + 1)}", gateways: ${gateways} }`,
+      });
+    const [small] = await Promise.all([start('small', 0, '5MB'), start('large', 2, '64MB')]);
+    const party = new Party('region-1', { servers: [small.url], limits: { streamBytesMax: 8 * mib } });
+    await expect.poll(() => party.metric('log_writable'), { ...eventually, timeout: 60_000 }).toBe(1);
+    const admin = await Admin.connect(small);
+    onTestFinished(() => admin.close());
+    expect(await admin.streams.info(streamName)).toMatchObject({
+      cluster: { name: 'small' },
+      config: { max_bytes: 4 * mib },
+    });
   });
 
   test("the server's default limit of consumers does not apply, and a reader reports an operator's limit", async (context) => {

@@ -9,7 +9,7 @@ const refusal = (code: number) => new JetStreamApiError({ code: 500, err_code: c
 type Config = Record<string, unknown>;
 
 /** A JetStream with one stream. `room` gives the free storage at each attempt to reserve some, and its last value stays. */
-function jetStream(room: number[]) {
+function jetStream(room: number[], info: object = {}) {
   const state = { config: {} as Config, warnings: [] as number[] };
   const store = (change: Config) => {
     const free = (room.length > 1 ? room.shift() : room[0]) ?? 0;
@@ -22,7 +22,7 @@ function jetStream(room: number[]) {
     add: store,
     update: (_name: string, change: Config) => store(change),
   };
-  const api = { call: (request: (manager: object) => unknown) => request({ streams }) };
+  const api = { connection: { info }, call: (request: (manager: object) => unknown) => request({ streams }) };
   const context = (streamBytesMax: number) => ({
     region: 'eu',
     names: { stream: () => 'EU', logs: () => 'eu.>' },
@@ -52,4 +52,17 @@ test.each([4, 8])("a node with a size of %i MiB keeps the operator's changes to 
   await ensure(size * mib);
   // A full stream that refuses new messages would stop replication.
   expect(state.config).toMatchObject({ ...changes, max_bytes: size * mib, discard: 'old' });
+});
+
+test.each([
+  [
+    { jetstream: true, cluster: 'eu' },
+    { cluster: 'eu', tags: [] },
+  ],
+  [{ jetstream: true }, undefined],
+  [{ cluster: 'leaf' }, undefined],
+])('a stream that is created through the server %j has the placement %j', async (info, placement) => {
+  const { state, ensure } = jetStream([Infinity], info);
+  await ensure(mib);
+  expect(state.config['placement']).toEqual(placement);
 });

@@ -97,6 +97,15 @@ export async function ensureStream(api: JetStreamApi, context: LinkContext): Pro
   }
 }
 
+/**
+ * Keeps a new stream in the NATS cluster of this node's server. Without a placement, JetStream takes any other cluster that
+ * has more storage, and the region's writes then depend on that datacenter. A server without JetStream, such as a plain leaf
+ * node, uses the streams of another cluster.
+ */
+function placementOf({ connection: { info } }: JetStreamApi): Pick<Partial<StreamConfig>, 'placement'> {
+  return info?.jetstream === true && info.cluster ? { placement: { cluster: info.cluster, tags: [] } } : {};
+}
+
 /** Returns null if the stream does not exist. */
 async function configOf(api: JetStreamApi, name: string): Promise<StreamConfig | null> {
   try {
@@ -112,7 +121,8 @@ async function addOrUpdate(
   wanted: ReturnType<typeof streamConfig>,
   current: StreamConfig | null,
 ): Promise<StreamConfig> {
-  if (current === null) return (await api.call(({ streams }) => streams.add(wanted))).config;
+  if (current === null)
+    return (await api.call(({ streams }) => streams.add({ ...wanted, ...placementOf(api) }))).config;
   // Replication needs these, or a setting gives them. The operator may change all others, such as the number of replicas.
   const { name, subjects, discard, max_bytes } = wanted;
   const owned = { subjects, discard, max_bytes };
