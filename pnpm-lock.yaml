@@ -276,6 +276,9 @@ importers:
       '@skerry/diagnosis':
         specifier: workspace:*
         version: link:../diagnosis
+      '@skerry/link-nats':
+        specifier: workspace:*
+        version: link:../../store/link-nats
       '@skerry/processes':
         specifier: workspace:*
         version: link:../../shared/processes

@@ -8,7 +8,7 @@ unset CDPATH
 usage='usage: deploy.sh [--user NAME] [--replace] [ARCHIVE]
   ARCHIVE      unpack this archive of Skerry into /usr/local on each machine that has no skerry command
   --user NAME  log in as this user
-  --replace    replace the files of installed nodes and NATS servers, and reload them'
+  --replace    replace the files of installed nodes and NATS servers, and reload them; a NATS server with a changed nats.conf restarts'
 
 fail() {
   echo "deploy.sh: $*" >&2

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs the node or NATS server in this directory as a systemd service, and starts it. Run it as root on its machine.
-# With --replace, it replaces the files of the same server and reloads it. It never changes the data directory.
+# With --replace, it replaces the files of the same server and reloads it, or restarts a NATS server whose nats.conf has changed.
+# It fails if the service does not stay up. It never changes the data directory.
 set -eu
 # With CDPATH, cd can choose another directory.
 unset CDPATH
@@ -40,8 +41,16 @@ identity() {
   grep -Eo '"(cluster|tlsKey)": *"[^"]*"|^server_name:.*|"skerry-cluster:[^"]*"' "$1" | tr -d ' ' | sort
 }
 
+differs() {
+  [ -e "$2" ] && ! cmp -s "$1" "$2"
+}
+
+main_pid() {
+  systemctl show --property MainPID --value "$unit"
+}
+
 refuse_change() {
-  if [ -e "$2" ] && ! cmp -s "$1" "$2"; then
+  if differs "$1" "$2"; then
     fail "$2 differs from the new file, so nothing was changed. To overwrite it, add --replace"
   fi
 }
@@ -74,6 +83,17 @@ fi
 
 id "$user" > /dev/null 2>&1 || useradd --system --user-group --no-create-home --shell /usr/sbin/nologin "$user"
 install -d -m 755 "$settings" "$units"
+note=''
+if differs "$config" "$settings/$config" || differs "$unit" "$units/$unit"; then
+  if [ "$kind" = node ]; then
+    note='; changes that a running node cannot reload apply after its next restart'
+  else
+    # nats-server cannot reload its gateways. It would keep all its old files, and write the gateways' password to its log.
+    # It stops before its files change, so that no later run reloads it if this run is interrupted.
+    systemctl stop "$unit"
+    note=' and restarted it, because its configuration has changed'
+  fi
+fi
 # A running node watches its certificates, so each file gets its name only once the node can read it.
 for file; do
   install -m 600 "$file" "$settings/$file.new"
@@ -86,7 +106,13 @@ install -m 644 "$unit" "$units"
 systemctl daemon-reload
 systemctl --quiet enable "$unit"
 if $replace; then systemctl reload-or-restart "$unit"; else systemctl start "$unit"; fi
-echo "installed $unit; its log is in: journalctl --unit $unit"
+# systemd reports success once the program is started, even if it then exits, as it does when a port is in use.
+pid=$(main_pid)
+sleep 2
+if [ "$pid" = 0 ] || [ "$pid" != "$(main_pid)" ]; then
+  fail "$unit is installed, but does not stay up. The reason is in: journalctl --unit $unit"
+fi
+echo "installed $unit$note; its log is in: journalctl --unit $unit"
 if [ "$kind" = node ] && ! waits_for_clock; then
   echo 'install.sh: warning: after a boot, the node can start before the clock is synchronized.' \
     'Unless this machine must boot without a time server, enable systemd-time-wait-sync.service or chrony-wait.service' >&2

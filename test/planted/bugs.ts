@@ -14,6 +14,7 @@ import { loadBugs } from './bugs-load.ts';
 import { lockBugs } from './bugs-locks.ts';
 import { mapBugs } from './bugs-maps.ts';
 import { mergeBugs } from './bugs-merge.ts';
+import { operationBugs } from './bugs-operations.ts';
 import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
 import { regionBugs } from './bugs-regions.ts';
@@ -50,6 +51,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...repositoryBugs,
   ...instanceBugs,
   ...restartBugs,
+  ...operationBugs,
   ...ageBugs,
   ...topologyBugs,
   ...identityBugs,

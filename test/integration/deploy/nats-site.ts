@@ -78,8 +78,9 @@ export async function expectNatsSecured(site: Site): Promise<void> {
       pass: new RegExp(`user: ${user}, password: "(\\w+)"`).exec(config)?.[1] ?? '',
     });
     const [skerry, route, gateway] = [loginOf('skerry'), loginOf('route'), loginOf('gateway')];
+    const nobody = { user: 'nobody', pass: '' };
     const { host, port } = site.endpointOf(`10.0.${i + 1}.9`);
-    await expectGuarded({ kind: 'client', host, port }, tls, [skerry, route, gateway]);
+    await expectGuarded({ kind: 'client', host, port }, tls, [skerry, route, gateway, nobody]);
     await expectGuarded({ kind: 'route', host, port: port + 1, cluster }, tls, [route, skerry, gateway]);
     await expectGuarded({ kind: 'gateway', host, port: port + 2 }, tls, [gateway, skerry, route]);
 
@@ -92,4 +93,27 @@ export async function expectNatsSecured(site: Site): Promise<void> {
       Array.from(response.matchAll(/Permissions Violation for \w+ to "(.*?)"/g), ([, subject]) => subject),
     ).toEqual(denied);
   }
+}
+
+/** Adds the region east by the manual, and checks that the NATS servers have logged no password. */
+export async function addRegion(site: Site, program: string): Promise<void> {
+  site.operator.installNats('127.0.4.9', program);
+  const earlier = site.programs;
+  // Changes of the voters are 17 seconds apart, so a voter could not leave soon.
+  const [commands] = blocksOf('nats.md', 'Add a region or a NATS server', 'sh');
+  await deploy(site, commands.replace('add east', 'add east --non-voting'));
+  expect(await site.type('skerry kv get greeting --home east')).toBe('hello\n');
+  const passwords = fileOf(site, 'nats/east-nats1/nats.conf').match(/(?<=password: ")\w+/g) ?? [];
+  expect(passwords).toHaveLength(4);
+  const logs = [...earlier, ...site.programs].map(({ stdout, stderr }) => stdout + stderr).join('');
+  expect(passwords.filter((password) => logs.includes(password))).toEqual([]);
+}
+
+/** Removes the region east by the manual. */
+export async function removeRegion(site: Site): Promise<void> {
+  for (const machine of [9, 1, 2, 3]) await site.destroy(`10.0.4.${machine}`);
+  await site.type('skerry region evict east --yes; skerry region remove east');
+  const commands = blocksOf('nats.md', 'Remove a region or a NATS server', 'sh').join('').replace('south', 'east');
+  expect(await deploy(site, commands)).toBe('removed east-nats1\n');
+  expect(await site.type('skerry cluster prune-nats shop')).toBe('east-nats1 is not a member\n');
 }

@@ -14,11 +14,13 @@ import { until } from '../../support/harness/until.ts';
 import { blocksOf } from '../containers/manual.ts';
 import { dial } from '../link-nats/ports.ts';
 import {
+  addRegion,
   counterOf,
   deploy,
   expectNatsSecured,
   expectStreamsRead,
   fileOf,
+  removeRegion,
   setUpCommands,
   tlsOf,
   tokenOf,
@@ -95,28 +97,11 @@ for (const version of versions) {
       );
     });
 
-    test("a NATS server that is added later takes over from its region's first one", async () => {
+    test("a NATS server that is added later takes over from its region's first one, which then leaves", async () => {
       const site = await setUp();
-      const [first, added] = [site.endpointOf('10.0.2.9'), site.endpointOf('10.0.2.8')];
-      const moved = (text: string): string =>
-        text.replaceAll(
-          /127\.0\.2\.9:(\d+)/g,
-          (_, port: string) => `${added.host}:${Number(port) + added.port - first.port}`,
-        );
-      const listBoth = (text: string): string =>
-        text.replaceAll(/"tls:[^"]*@127\.0\.2\.9:\d+"/g, (url) => `${url}, ${moved(url)}`);
-      site.operator.installNats(added.host, program ?? '');
-      await site.type(`cp -r shop/nats/south-nats1 shop/nats/south-nats2; rm shop/nats/south-nats2/south*.pem
-        skerry certs create shop/ca --nats-server south-nats2=${added.host}; mv shop/ca/south*.pem shop/nats/south-nats2
-        echo south-nats2 ${added.host} >> shop/hosts`);
-      site.edit('nats/south-nats2/nats.conf', (text) =>
-        text.replaceAll('nats1', 'nats2').replaceAll(/(?:listen|advertise):.*/g, moved),
-      );
-      for (const name of ['south-nats2', ...regions.map((region) => `${region}-nats1`)])
-        site.edit(`nats/${name}/nats.conf`, listBoth);
-      for (const node of [1, 2, 3]) site.edit(`nodes/south-${node}/node.json`, listBoth);
-      await site.type('shop/deploy.sh --replace');
-      for (const address of ['10.0.1.9', '10.0.2.9', '10.0.3.9', '10.0.2.1', '10.0.2.2', '10.0.2.3']) {
+      site.operator.installNats('127.0.2.8', program ?? '');
+      await site.type(blocksOf('nats.md', 'Add a region or a NATS server', 'sh')[1] ?? '');
+      for (const address of ['10.0.2.1', '10.0.2.2', '10.0.2.3']) {
         await site.kill(address);
         await deploy(site, 'shop/deploy.sh\nskerry region wait --timeout 2m');
       }
@@ -124,6 +109,21 @@ for (const version of versions) {
 
       await site.destroy('10.0.2.9');
       await site.type('skerry kv set greeting again --wait-regions all --timeout 1m');
+      const removal = blocksOf('nats.md', 'Remove a region or a NATS server', 'sh').join('');
+      expect(await deploy(site, removal.replace('south', 'south-nats1'))).toBe('removed south-nats1\n');
+      await expectStreamsRead(site);
+    });
+
+    test('after a fourth region has come and gone, two of the three NATS servers elect a leader', async () => {
+      const site = await setUp();
+      await expectNatsSecured(site);
+      await addRegion(site, program ?? '');
+      await expectStreamsRead(site, [1, 4]);
+      await removeRegion(site);
+      for (const region of [1, 2, 3]) await site.kill(`10.0.${region}.9`);
+      await site.destroy('10.0.3.9');
+      await site.type('true');
+      await expectStreamsRead(site, [1, 2]);
     });
 
     test('the commands that cluster init prints for one machine link regions with host names and two NATS servers each', async () => {

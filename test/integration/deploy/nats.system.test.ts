@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { natsProgram } from '../../support/harness/nats-broker.ts';
 import { blocksOf } from '../containers/manual.ts';
-import { deploy, expectNatsSecured, expectStreamsRead, setUpCommands } from './nats-site.ts';
+import { addRegion, deploy, expectNatsSecured, expectStreamsRead, removeRegion, setUpCommands } from './nats-site.ts';
 import { countCommands, Site } from './site.ts';
 
 test('the manual needs at most ten commands, with one to install nats-server on each of three machines', () => {
@@ -12,7 +12,7 @@ test('the manual needs at most ten commands, with one to install nats-server on 
 
 // Needs a real nats-server.
 test.skipIf(natsProgram === undefined)(
-  "the manual's commands link three regions through NATS servers that guard every port (skipped without nats-server)",
+  "the manual's commands link three regions through NATS servers that guard every port, and add and remove a fourth (skipped without nats-server)",
   async () => {
     // To save time, each region keeps one node.
     const site = await Site.create(/,10\.0\.\d\.[23]/g);
@@ -20,5 +20,7 @@ test.skipIf(natsProgram === undefined)(
     expect(await deploy(site, setUpCommands)).toMatch(/regions north,south,west\nhello\n$/);
     await expectStreamsRead(site);
     await expectNatsSecured(site);
+    await addRegion(site, natsProgram ?? '');
+    await removeRegion(site);
   },
 );

@@ -23,7 +23,12 @@ const standIns = {
   id: 'if [ "$1" = -u ]; then echo "${USER_ID:-1000}"; else grep -qs "^useradd .* $1$" "$DESTDIR/calls"; fi',
   useradd: recordCall,
   chown: recordCall,
-  systemctl: `if [ "$2" = is-enabled ]; then test -e "$DESTDIR/enabled/$3"; else ${recordCall}; fi`,
+  // A service that crashes has another process each time.
+  systemctl: `if [ "$2" = is-enabled ]; then test -e "$DESTDIR/enabled/$3"
+    elif [ "$1" = show ]; then if [ -e "$DESTDIR/crashes" ]; then echo $$; else echo 1; fi
+    else ${recordCall}; fi`,
+  // install.sh watches each service for two seconds, but these services start only after the script.
+  sleep: '[ "$1" = 2 ] || exec /bin/sleep "$@"',
 };
 
 export class Operator {

@@ -60,9 +60,15 @@ test("a node's files are overwritten only with --replace, and never by those of 
     expect(await attempt(other)).toMatchObject(failure('belongs to another node or cluster'));
   expect(settingsOnA()).toContain('bootstrapToken');
 
-  await run('shop/deploy.sh --replace');
+  expect(await run('shop/deploy.sh --replace')).toContain('cannot reload apply after its next restart');
   expect(JSON.parse(settingsOnA())).not.toHaveProperty('bootstrapToken');
   expect(operator.callsOn('a.test', 'systemctl').at(-1)).toBe('reload-or-restart skerry.service');
+});
+
+test('install.sh fails if the service does not stay up', async () => {
+  expect(
+    await attempt(`mkdir -p machines/a.test; touch machines/a.test/crashes; shop/deploy.sh ${archive}`),
+  ).toMatchObject(failure('skerry.service is installed, but does not stay up'));
 });
 
 test('wrong use of the scripts is explained, and installs nothing', async () => {
@@ -96,7 +102,7 @@ describe('with NATS servers', () => {
   const init = (name: string): string =>
     `skerry cluster init ${name} --region a=a.test --region b=b.test --nats-server a=a.test --nats-server b=n.test`;
   const serviceCalls = (host: string): string[] =>
-    operator.callsOn(host, 'systemctl').filter((call) => /^(?:start|reload-or-restart) /.test(call));
+    operator.callsOn(host, 'systemctl').filter((call) => /^(?:start|stop|reload-or-restart) /.test(call));
 
   beforeEach(async () => {
     await run(init('linked'));
@@ -118,6 +124,21 @@ describe('with NATS servers', () => {
       'skerry-nats',
     ]);
     expect(operator.callsOn('a.test', 'chown')).toContainEqual(expect.stringMatching(/^skerry-nats:.*nats\.conf/));
+  });
+
+  test('--replace reloads a NATS server for new certificates, and restarts it for a new configuration', async () => {
+    operator.installNats('a.test', 'true');
+    await run(`linked/deploy.sh ${archive}; skerry certs renew linked; linked/deploy.sh --replace`);
+    operator.installNats('m.test', 'true');
+    expect(await run('skerry cluster init linked --nats-server b=m.test; linked/deploy.sh --replace')).toContain(
+      'installed skerry-nats.service and restarted it',
+    );
+    expect(serviceCalls('n.test').map((call) => call.split(' ')[0])).toEqual([
+      'start',
+      'reload-or-restart',
+      'stop',
+      'reload-or-restart',
+    ]);
   });
 
   test('--replace installs no files of another cluster, and none that nats-server refuses', async () => {

@@ -1,6 +1,5 @@
 // Runs the manual's commands against real nodes and NATS servers. The manual's machine 10.0.R.N is 127.0.R.N here.
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { startNodeProgram } from '../../support/harness/node.ts';
 import { Program } from '../../support/harness/program.ts';
@@ -22,7 +21,7 @@ export function countCommands(commands: string): number {
     .split(/\n|;|&&/).length;
 }
 
-/** An operator's shell, and a stand-in for systemd that starts and reloads the services that `install.sh` asks for. */
+/** An operator's shell, and a stand-in for systemd that starts, stops and reloads the services that `install.sh` asks for. */
 export class Site {
   readonly operator: Operator = new Operator();
   readonly #shell = this.operator.shell();
@@ -48,7 +47,8 @@ export class Site {
   /** The client port of the machine that the manual calls `address`. */
   endpointOf(address: string): Endpoint {
     const [, , region = 0, machine = 0] = address.split('.').map(Number);
-    return { host: `127.0.${region}.${machine}`, port: this.#basePort + 100 * region + 10 * machine };
+    // The reserved ports have room for four regions, and the manual has no region 0.
+    return { host: `127.0.${region}.${machine}`, port: this.#basePort + 100 * (region % 4) + 10 * machine };
   }
 
   /** Types commands into the shell, and resolves to their standard output. Services start after the last command. */
@@ -57,9 +57,9 @@ export class Site {
     const start = shell.stdout.length;
     const onLoopback = commands
       .replaceAll(this.#omitted, '')
-      .replaceAll(/(10\.0\.\d\.\d)(?::7110)?/g, (_, address: string) => {
+      .replaceAll(/(10\.0\.\d\.\d)(?::711(\d))?/g, (_, address: string, offset = '0') => {
         const { host, port } = this.endpointOf(address);
-        return `${host}:${port}`;
+        return `${host}:${port + Number(offset)}`;
       });
     shell.child.stdin?.write(`${onLoopback}\nprintf '${prompt}'\n`);
     await shell
@@ -68,15 +68,9 @@ export class Site {
         // The shell only sees that a server is missing. Its log has the reason.
         throw new Error([error.message, ...this.programs.map((program) => program.describe())].join('\n'));
       });
-    for (const host of this.operator.hosts) this.#runSystemd(host);
+    for (const host of this.operator.hosts) await this.#runSystemd(host);
     return shell.stdout.slice(start, -prompt.length);
   };
-
-  /** Changes a file in the directory of `skerry cluster init`. */
-  edit(path: string, change: (text: string) => string): void {
-    const file = join(this.operator.directory, 'shop', path);
-    writeFileSync(file, change(readFileSync(file, 'utf8')));
-  }
 
   /** Kills a machine's service. It starts again after the next command. */
   async kill(address: string): Promise<void> {
@@ -91,8 +85,14 @@ export class Site {
     removeTestDirectory(this.operator.pathOn(this.endpointOf(address).host, '/'));
   }
 
-  #runSystemd(host: string): void {
+  async #runSystemd(host: string): Promise<void> {
     const calls = this.operator.callsOn(host, 'systemctl');
+    const running = this.#machines.get(host);
+    if (running !== undefined && calls.slice(running.callsDone).some((call) => call.startsWith('stop '))) {
+      running.program.signal('SIGINT');
+      await running.program.ended;
+      this.#machines.delete(host);
+    }
     const machine = this.#machines.get(host);
     if (machine === undefined) {
       const [unit] = calls.flatMap((call) => /^(?:start|reload-or-restart) (.*)/.exec(call)?.[1] ?? []);

@@ -105,7 +105,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       load: async () => (await import('./commands/dev/dev.ts')).devCommand,
     },
     cluster: {
-      about: 'create the certificates, settings and systemd units of a new, secured cluster',
+      about: 'create the certificates, settings and systemd units of a secured cluster, and extend them',
       load: async () => (await import('./commands/cluster/cluster.ts')).clusterCommand,
     },
     server: {

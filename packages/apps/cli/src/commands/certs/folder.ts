@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import {
   nodeUri,
   parseAll,
@@ -86,8 +87,27 @@ async function authorityIn(folder: string): Promise<CertificateAndKey> {
   return authority;
 }
 
+/** Reads the CA of certificates that are in use, which a new CA could not replace. */
+export function existingAuthority(folder: string): CertificateAndKey {
+  const files = authorityFiles(folder);
+  if (!existsSync(files.key))
+    throw new CliError(
+      `the CA's key ${files.key} does not exist. If you keep it elsewhere, name its directory with --ca`,
+    );
+  return readAuthority(files);
+}
+
+/** Refuses the CA in `folder` unless a server's `caFile` contains it. */
+export function requireTrusted(caFile: string, authority: CertificateAndKey, folder: string): void {
+  if (!parseAll(caFile, readPem(caFile)).some((trusted) => trusted.toString() === authority.cert))
+    throw new CliError(
+      `${caFile} does not contain the CA of ${folder}, so nothing was written. ` +
+        `Name the CA that signed the certificates in ${dirname(caFile)} with --ca`,
+    );
+}
+
 /** While a CA is rotated, its file holds several certificates. The one that matches the key signs. */
-export function readAuthority(files: Omit<CertificateFiles, 'ca'>): CertificateAndKey {
+function readAuthority(files: Omit<CertificateFiles, 'ca'>): CertificateAndKey {
   const key = readPem(files.key);
   const privateKey = parseKey(files.key, key);
   const signer = parseAll(files.cert, readPem(files.cert)).find((each) => each.checkPrivateKey(privateKey));

@@ -12,6 +12,8 @@ export interface ClusterPaths {
   /** The parents of the servers' directories. `deploy.sh` knows them too. */
   readonly nodes: string;
   readonly natsServers: string;
+  /** The directories of removed servers move here, because a trial keeps its data in them. Their names stay in use. */
+  readonly removed: string;
   readonly node: (name: string) => string;
   readonly natsServer: (name: string) => string;
 }
@@ -26,6 +28,7 @@ export function clusterPaths(root: string): ClusterPaths {
     hosts: join(root, 'hosts'),
     nodes: join(root, 'nodes'),
     natsServers: join(root, 'nats'),
+    removed: join(root, 'removed'),
     node: (name) => join(root, 'nodes', name),
     natsServer: (name) => join(root, 'nats', name),
   };

@@ -1,11 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { CliError } from '@skerry/processes';
 import { parseAll, readPem, splitNames, type CertificateFiles } from '@skerry/sockets';
 import { issue, lifetimeDaysOf, type CertificateRequest } from './authority.ts';
-import { authorityFiles, filesOf } from './files.ts';
-import { readAuthority, requireLifetime, writeCertificate } from './folder.ts';
+import { filesOf } from './files.ts';
+import { existingAuthority, requireLifetime, requireTrusted, writeCertificate } from './folder.ts';
 
 export interface RenewalRequest {
   /** The directories that contain the certificates. */
@@ -21,19 +21,10 @@ export interface RenewalRequest {
  * until it has issued all of them.
  */
 export async function renewCertificates(request: RenewalRequest): Promise<CertificateFiles[]> {
-  const signing = authorityFiles(request.authority);
-  if (!existsSync(signing.key))
-    throw new CliError(
-      `the CA's key ${signing.key} does not exist. If you keep it elsewhere, name its directory with --ca`,
-    );
-  const authority = readAuthority(signing);
+  const authority = existingAuthority(request.authority);
   const renewed = [];
   for (const files of request.directories.flatMap(certificatesIn)) {
-    if (!parseAll(files.ca, readPem(files.ca)).some((trusted) => trusted.toString() === authority.cert))
-      throw new CliError(
-        `${files.ca} does not contain the CA of ${request.authority}, so nothing was renewed. ` +
-          `Name the CA that signed the certificates in ${dirname(files.cert)} with --ca`,
-      );
+    requireTrusted(files.ca, authority, request.authority);
     const [old] = parseAll(files.cert, readPem(files.cert)) as [X509Certificate];
     const days = request.days ?? lifetimeDaysOf(old);
     requireLifetime(authority, request.authority, days);

@@ -66,8 +66,8 @@ export function portsOf({ port }: NodeAddress): NodePorts {
 }
 
 /** The ports of a NATS server, by the user that connects to each. */
-export function natsPortsOf({ port }: NodeAddress): { skerry: number; route: number; gateway: number } {
-  return { skerry: port, route: port + 1, gateway: port + 2 };
+export function natsPortsOf({ port }: NodeAddress): Record<'skerry' | 'system' | 'route' | 'gateway', number> {
+  return { skerry: port, system: port, route: port + 1, gateway: port + 2 };
 }
 
 export function urlsOf(address: NodeAddress): { clientUrl: string; peerUrl: string; adminUrl: string } {

@@ -1,4 +1,6 @@
-// The configuration of the NATS servers of a new cluster: one NATS cluster for each region, joined by gateways.
+// The configuration of the NATS servers of a cluster: one NATS cluster for each region, joined by gateways.
+import { assertPresent } from '@skerry/base';
+import { CliError } from '@skerry/processes';
 import { filesOf } from '../certs/files.ts';
 import { formatAddress, natsPortsOf } from './address.ts';
 import { natsUrl, type NatsPasswords } from './nats.ts';
@@ -27,12 +29,7 @@ export function natsConfig(plan: ClusterPlan, server: PlannedServer, passwords: 
   advertise: ${at(server.address.host, role)}
   ${tls}
   authorization { user: ${role}, password: "${passwords[role]}", timeout: ${handshakeSecondsMax} }`;
-  const urls = (servers: readonly PlannedServer[], role: 'route' | 'gateway'): string =>
-    `[${servers.map(({ address }) => `"${natsUrl(address, role, passwords)}"`).join(', ')}]`;
-  const neighbors = plan.regions.find(({ name }) => name === server.region)?.natsServers ?? [];
-  const gateways = plan.regions.map(
-    ({ name, natsServers }) => `{ name: "${name}", urls: ${urls(natsServers, 'gateway')} }`,
-  );
+  const { routes, gateways } = serverLists(plan, server, passwords);
   return `# Run nats-server in this directory, with its data directory in the variable NATS_STORE. This file contains passwords.
 # install.sh identifies the server by the next two lines.
 server_name: "${server.name}"
@@ -51,14 +48,58 @@ jetstream { store_dir: $NATS_STORE }
 cluster {
   ${listener('route')}
   # JetStream requires at least one route, even if it points to this server.
-  routes: ${urls(neighbors, 'route')}
+${routes}
 }
 
 gateway {
   ${listener('gateway')}
-  gateways: [
-    ${gateways.join('\n    ')}
-  ]
+${gateways}
 }
+${systemAccount(passwords)}`;
+}
+
+/** Gives an existing configuration the servers of `plan`, and keeps the operator's other changes. */
+export function withServersOf(plan: ClusterPlan, server: PlannedServer, config: string): string {
+  const passwords = assertPresent(plan.natsPasswords, 'the passwords of NATS');
+  const { routes, gateways } = serverLists(plan, server, passwords);
+  const [oldRoutes, oldGateways] = [/^ {2}routes: \[.*\]$/m, /^ {2}gateways: \[\n(?: {4}.*\n)* {2}\]$/m];
+  if (!oldRoutes.test(config) || !oldGateways.test(config))
+    throw new CliError(
+      `the routes or gateways in the ${natsConfigName} of ${server.name} were reformatted, so nothing was written. ` +
+        'Put the routes on one line, and each gateway on its own line',
+    );
+  const updated = config.replace(oldRoutes, () => routes).replace(oldGateways, () => gateways);
+  // Skerry 0.8 created no system user.
+  return /^accounts\b/m.test(config) ? updated : updated + systemAccount(passwords);
+}
+
+function serverLists(
+  plan: ClusterPlan,
+  server: PlannedServer,
+  passwords: NatsPasswords,
+): Record<'routes' | 'gateways', string> {
+  const urls = (servers: readonly PlannedServer[], role: 'route' | 'gateway'): string =>
+    `[${servers.map(({ address }) => `"${natsUrl(address, role, passwords)}"`).join(', ')}]`;
+  const neighbors = plan.regions.find(({ name }) => name === server.region)?.natsServers ?? [];
+  const gateways = plan.regions.map(
+    ({ name, natsServers }) => `    { name: "${name}", urls: ${urls(natsServers, 'gateway')} }\n`,
+  );
+  return { routes: `  routes: ${urls(neighbors, 'route')}`, gateways: `  gateways: [\n${gateways.join('')}  ]` };
+}
+
+function systemAccount({ system }: NatsPasswords): string {
+  return `
+# skerry cluster prune-nats logs in as system.
+accounts {
+  $SYS {
+    users: [
+      { user: system, password: "${system}", permissions: { publish: "$JS.API.SERVER.REMOVE", subscribe: "_INBOX.>" } }
+      { user: nobody, allowed_connection_types: [MQTT], permissions: { publish: { deny: ">" }, subscribe: { deny: ">" } } }
+    ]
+  }
+}
+# Keep this line. Without it, versions before 2.9.23 and 2.10.2 admit clients without a password (CVE-2023-47090).
+# The user nobody cannot connect, because MQTT is off.
+no_auth_user: nobody
 `;
 }

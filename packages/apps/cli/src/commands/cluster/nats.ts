@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { exposesNatsTraffic } from '@skerry/base';
 import { CliError } from '@skerry/processes';
 import { formatAddress, natsPortsOf, type NodeAddress } from './address.ts';
@@ -13,6 +14,13 @@ export interface NatsPasswords {
   readonly skerry: string;
   readonly route: string;
   readonly gateway: string;
+  /** The user of the system account, which removes servers from JetStream's meta group. */
+  readonly system: string;
+}
+
+export function newNatsPasswords(): NatsPasswords {
+  const next = (): string => randomBytes(24).toString('hex');
+  return { skerry: next(), route: next(), gateway: next(), system: next() };
 }
 
 /** The URL at which a user connects to such a server. The passwords need no percent-encoding. */
@@ -31,9 +39,13 @@ export function isPlaintext({ servers }: NatsAccess): boolean {
   return servers.some(exposesNatsTraffic);
 }
 
-/** Returns how each region reaches NATS. The result is empty if the regions are linked directly. */
-export function planNats(request: NatsRequest, regions: readonly string[]): Map<string, NatsAccess> {
-  if (request.servers.length === 0) {
+/** Returns how each region reaches NATS. The result is empty if the regions are linked directly, which `isRequired` forbids. */
+export function planNats(
+  request: NatsRequest,
+  regions: readonly string[],
+  isRequired: boolean,
+): Map<string, NatsAccess> {
+  if (request.servers.length === 0 && !isRequired) {
     if (request.credentials.length > 0) throw new CliError('--nats-credentials needs --nats, which names the servers');
     return new Map();
   }

@@ -29,7 +29,7 @@ function overNats(servers: readonly string[], credentials: readonly string[] = [
   return plan([north, south], { nats: { servers, credentials } });
 }
 
-const passwords = { skerry: 'for-nodes', route: 'for-routes', gateway: 'for-gateways' };
+const passwords = { skerry: 'for-nodes', route: 'for-routes', gateway: 'for-gateways', system: 'for-system' };
 
 /** The regions a, b and c, with these NATS servers. */
 function withOwnNats(regions: readonly string[], more: Partial<ClusterRequest> = {}): ClusterPlan {
@@ -129,7 +129,9 @@ describe('new NATS servers', () => {
 
   test('have no password in the report', () => {
     const paths = clusterPaths('shop');
-    expect(reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, []))).not.toMatch(/for-[nrg]/);
+    expect(reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, { warnings: [] }))).not.toMatch(
+      /for-[nrgs]/,
+    );
   });
 });
 
@@ -222,7 +224,8 @@ test('no message shows the password of NATS', () => {
   expect(() => overNats(['tls://u:secret/1@a'])).toThrow(/^(?!.*secret).*percent-encoded/);
   expect(() => withOwnNats(['a=tls://u:secret@a'])).toThrow(/^(?!.*secret).*use --nats URL/);
   const [cluster, paths] = [overNats(['tls://u:secret@a']), clusterPaths('shop')];
-  const printed = reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, planWarnings(cluster)));
+  const printed =
+    reportText(cluster, paths) + JSON.stringify(reportJson(cluster, paths, { warnings: planWarnings(cluster) }));
   expect(printed).toContain('1. Set up NATS');
   expect(printed).not.toContain('u:secret');
 });

@@ -1,4 +1,4 @@
-// Decides the names, addresses and services of a new cluster, and rejects a layout that cannot run. It does no I/O.
+// Decides the names, addresses and services of a cluster, and rejects a layout that cannot run. It does no I/O.
 import { isIP } from 'node:net';
 import { isLoopbackHost, isName } from '@skerry/base';
 import { CliError } from '@skerry/processes';
@@ -24,6 +24,10 @@ export interface ClusterRequest {
   readonly listen: string | null;
   /** Accepts NATS addresses that do not require TLS. Default false. */
   readonly allowPlaintext?: boolean;
+  /** The regions of an existing cluster, which the request extends. Their servers stay as they are. */
+  readonly kept?: readonly PlannedRegion[];
+  /** The names of removed servers, which no new server gets. */
+  readonly removedNames?: readonly string[];
 }
 
 /** A node or a NATS server. */
@@ -35,6 +39,8 @@ export interface PlannedServer {
   readonly listenHost: string;
   /** The name of the systemd service, and of its directories in /etc and /var/lib. */
   readonly service: string;
+  /** True for a node that was added to an existing region, and so must never create one. */
+  readonly joins?: boolean;
 }
 
 export interface PlannedRegion {
@@ -107,16 +113,25 @@ export function planCluster({ cluster, partitions, listen, ownNats, ...request }
     throw new CliError(`invalid cluster name ${JSON.stringify(cluster)}: ${nameRule}, with at most 64 characters`);
   if (partitions < 1 || partitions > partitionsMax)
     throw new CliError(`--partitions must be from 1 to ${partitionsMax}, not ${partitions}`);
-  if (request.regions.length === 0)
+  const { kept = [], removedNames = [] } = request;
+  if (request.regions.length + kept.length === 0)
     throw new CliError(`specify at least one region, such as --region ${nodeKind.example}`);
   if (ownNats !== null && request.nats.servers.length + request.nats.credentials.length > 0)
     throw new CliError(
       '--nats-server sets up new servers, so it excludes --nats and --nats-credentials, which use existing ones',
     );
-  const nodesIn = planServers(request.regions, nodeKind, listen);
-  const natsServersIn = planServers(ownNats?.regions ?? [], natsKind, listen);
+  const common = { listen, removedNames };
+  const nodesIn = planServers(request.regions, nodeKind, { ...common, kept: kept.flatMap(({ nodes }) => nodes) });
+  const natsServersIn = planServers(ownNats?.regions ?? [], natsKind, {
+    ...common,
+    kept: kept.flatMap(({ natsServers }) => natsServers),
+  });
   if (ownNats !== null) requireNatsInEachRegion([...natsServersIn.keys()], [...nodesIn.keys()]);
-  const existingNats = planNats(request.nats, [...nodesIn.keys()]);
+  if (ownNats !== null && nodesIn.size === 1 && kept.length === 0)
+    throw new CliError('NATS only links regions, and this cluster has one. Add a region, or omit --nats-server');
+  const keptNats = new Map(kept.map(({ name, nats }) => [name, nats]));
+  const newRegions = [...nodesIn.keys()].filter((name) => !keptNats.has(name));
+  const existingNats = planNats(request.nats, newRegions, ownNats === null && kept.some(({ nats }) => nats !== null));
   if (request.allowPlaintext !== true && [...existingNats.values()].some(isPlaintext))
     throw new CliError(
       'a nats:// address does not require TLS, so its password and all writes may travel in clear text: ' +
@@ -124,7 +139,8 @@ export function planCluster({ cluster, partitions, listen, ownNats, ...request }
     );
   const regions = Array.from(nodesIn, ([name, nodes]): PlannedRegion => {
     const natsServers = natsServersIn.get(name) ?? [];
-    if (ownNats === null) return { name, nodes, natsServers, nats: existingNats.get(name) ?? null };
+    if (ownNats === null)
+      return { name, nodes, natsServers, nats: keptNats.get(name) ?? existingNats.get(name) ?? null };
     const servers = natsServers.map(({ address }) => natsUrl(address, 'skerry', ownNats.passwords));
     return { name, nodes, natsServers, nats: { servers, credentialsFile: null } };
   });
@@ -151,20 +167,45 @@ export function machineOf({ host }: NodeAddress): string {
   return isLoopbackHost(host) ? 'localhost' : host;
 }
 
-function planServers(texts: readonly string[], kind: ServerKind, listen: string | null): Map<string, PlannedServer[]> {
-  const given = parseRegions(texts, kind);
-  const machines = given.flatMap(({ addresses }) => addresses.map(machineOf));
-  return new Map(
-    given.map(({ name: region, addresses }) => [
-      region,
-      addresses.map((address, i): PlannedServer => {
-        const name = `${region}${kind.infix}${i + 1}`;
-        const isShared = machines.filter((machine) => machine === machineOf(address)).length > 1;
-        const listenHost = listen ?? listenHostOf(address);
-        return { name, region, address, listenHost, service: isShared ? `skerry-${name}` : kind.service };
-      }),
-    ]),
+/** Returns the kept servers and the new ones, by region. An address that its region already has adds no server. */
+function planServers(
+  texts: readonly string[],
+  kind: ServerKind,
+  {
+    listen,
+    kept,
+    removedNames,
+  }: { listen: string | null; kept: readonly PlannedServer[]; removedNames: readonly string[] },
+): Map<string, PlannedServer[]> {
+  const serversIn = new Map<string, PlannedServer[]>();
+  for (const server of kept) serversIn.set(server.region, [...(serversIn.get(server.region) ?? []), server]);
+  const given = parseRegions(texts, kind, [...serversIn.keys()]).map(({ name, addresses }) => {
+    const known = serversIn.get(name)?.map(({ address }) => formatAddress(address)) ?? [];
+    return { name, addresses: addresses.filter((address) => !known.includes(formatAddress(address))) };
+  });
+  const machines = [...kept.map(({ address }) => address), ...given.flatMap(({ addresses }) => addresses)].map(
+    machineOf,
   );
+  const usedNames = [...kept.map(({ name }) => name), ...removedNames];
+  for (const { name: region, addresses } of given) {
+    const earlier = serversIn.get(region) ?? [];
+    const stem = `${region}${kind.infix}`;
+    const numbers = usedNames.flatMap((name) =>
+      name.startsWith(stem) ? (/^\d+$/.exec(name.slice(stem.length)) ?? []) : [],
+    );
+    const lastNumber = Math.max(0, ...numbers.map(Number));
+    const added = addresses.map((address, i): PlannedServer => {
+      const name = `${stem}${lastNumber + i + 1}`;
+      const isShared = machines.filter((machine) => machine === machineOf(address)).length > 1;
+      const service = isShared ? `skerry-${name}` : kind.service;
+      return { name, region, address, listenHost: listen ?? listenHostOf(address), service, joins: earlier.length > 0 };
+    });
+    const count = earlier.length + added.length;
+    if (count > regionNodesMax)
+      throw new CliError(`the region ${region} has ${count} ${kind.plural}. Give it at most ${regionNodesMax}`);
+    serversIn.set(region, [...earlier, ...added]);
+  }
+  return serversIn;
 }
 
 function requireNatsInEachRegion(withNats: readonly string[], regions: readonly string[]): void {
@@ -176,23 +217,24 @@ function requireNatsInEachRegion(withNats: readonly string[], regions: readonly 
     throw new CliError(
       `the region ${without} has no NATS server. All regions need one: add --nats-server ${without}=ADDRESS`,
     );
-  if (regions.length === 1)
-    throw new CliError('NATS only links regions, and this cluster has one. Add a region, or omit --nats-server');
 }
 
-function parseRegions(texts: readonly string[], kind: ServerKind): RegionAddresses[] {
+function parseRegions(texts: readonly string[], kind: ServerKind, existing: readonly string[]): RegionAddresses[] {
   const regions = texts.map((text) => parseRegion(text, kind));
   // Some file systems ignore case, and would give the nodes of North and north the same directories.
-  const names = regions.map(({ name }) => name.toLowerCase());
-  const repeated = regions.find(({ name }, i) => names.indexOf(name.toLowerCase()) !== i);
+  const given = regions.map(({ name }) => name);
+  const names = [...existing.filter((name) => !given.includes(name)), ...given];
+  const repeated = names.find(
+    (name, i) => names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) !== i,
+  );
   if (repeated !== undefined)
     throw new CliError(
-      `the region ${repeated.name} is given twice, ignoring case. List all its ${kind.plural} in one ${kind.flag}, with commas`,
+      `the region ${repeated} is given twice, ignoring case. List all its ${kind.plural} in one ${kind.flag}, with commas`,
     );
   return regions;
 }
 
-function parseRegion(text: string, { flag, plural, example, defaultPort }: ServerKind): RegionAddresses {
+function parseRegion(text: string, { flag, example, defaultPort }: ServerKind): RegionAddresses {
   // A URL may contain a password, which the other messages would print.
   if (text.includes('://'))
     throw new CliError(
@@ -206,13 +248,11 @@ function parseRegion(text: string, { flag, plural, example, defaultPort }: Serve
       `invalid region name ${JSON.stringify(name)}: ${nameRule}, with at most ${stemLengthMax} characters`,
     );
   const addresses = list.split(',').map((address) => parseAddress(address.trim(), defaultPort));
-  if (addresses.length > regionNodesMax)
-    throw new CliError(`the region ${name} has ${addresses.length} ${plural}. Start with at most ${regionNodesMax}`);
   return { name, addresses };
 }
 
 /** Many systems resolve their own host name to loopback, so a node cannot listen on its name. */
-function listenHostOf({ host }: NodeAddress): string {
+export function listenHostOf({ host }: NodeAddress): string {
   if (host === 'localhost') return '127.0.0.1';
   return isIP(host) === 0 ? '0.0.0.0' : host;
 }
