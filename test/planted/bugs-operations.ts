@@ -18,8 +18,8 @@ export const operationBugs: readonly PlantedBug[] = [
     what: 'A node that cluster init adds to a region gets bootstrap instead of join.',
     edits: [{ file: `${cli}/commands/cluster/plan.ts`, find: 'joins: earlier.length > 0', replace: 'joins: false' }],
     caughtBy: test(
-      `${cli}/commands/cluster/cluster.system.test.ts`,
-      "gets a region and a node with the operator's settings, and the others learn of them",
+      `${cli}/commands/cluster/plan.test.ts`,
+      'a node that is added to a region joins it, and the nodes of an added region create theirs',
     ),
   },
   {

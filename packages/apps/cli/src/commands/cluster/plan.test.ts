@@ -160,6 +160,15 @@ test('only nodes that share a machine get services and directories of their own'
   ]);
 });
 
+test('a node that is added to a region joins it, and the nodes of an added region create theirs', () => {
+  const extended = plan(['a=h2', 'b=h3'], { kept: plan(['a=h1']).regions });
+  expect(settingsOf(extended)).toMatchObject([
+    { node: 'a-1', bootstrap: ['a-1', 'a-2'] },
+    { node: 'a-2', join: true },
+    { node: 'b-1', bootstrap: ['b-1'] },
+  ]);
+});
+
 test('the profile lists every region with all its nodes', () => {
   expect(operatorProfile(plan(['a=h1,h2:8000', south]), 'ca.pem', token)).toEqual({
     cluster: 'shop',
