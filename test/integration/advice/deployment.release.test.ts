@@ -22,7 +22,7 @@ const onlyForOperator = ['hello\n', 'UNAUTHENTICATED', 'UNAUTHENTICATED'];
 test('the check of a new token fails while a region hangs, and an added region accepts only that token', async () => {
   const site = await Site.create(oneNodeEach);
   const [init, start = '', ...checks] = blocksOf('deploy.md', 'Deploy three regions', 'sh');
-  const [, cluster = ''] = /the cluster (\S+) in shop/.exec(await site.type(init + start)) ?? [];
+  await site.type(init + start);
   await site.type(checks.join(''));
 
   const [, create = '', check = '', remove = ''] = /^(.*)^(skerry region wait[^\n]*)\n(.*)$/ms.exec(replaceToken) ?? [];
@@ -32,35 +32,10 @@ test('the check of a new token fails while a region hangs, and an added region a
   west.signal('SIGCONT');
   await site.type(`${check}\n${remove}`);
 
-  // A site has ports for three regions, and north's second node is omitted.
-  const address = '10.0.1.2';
-  const { host, port } = site.endpointOf(address);
-  const [copy] = blocksOf('deploy.md', "Add a node's directory", 'sh');
-  await site.type(
-    copy
-      .replace(/shop-\w+/, cluster)
-      .replaceAll('north-3', 'north-1')
-      .replace('north/', 'east/')
-      .replaceAll('north-4', 'east-1')
-      .replaceAll('10.0.1.4', host),
-  );
-  const north = site.endpointOf('10.0.1.1');
-  site.edit('nodes/east-1/node.json', (text) =>
-    JSON.stringify({
-      ...JSON.parse(text.replaceAll('north-1', 'east-1')),
-      region: 'east',
-      host,
-      clientPort: port,
-      peerPort: port + 1,
-      adminPort: port + 2,
-      regions: [{ region: 'north', urls: [`wss://${north.host}:${north.port + 1}`] }],
-    }),
-  );
-  await site.type(start);
-  const [add = '', sync = ''] = sectionOf('deploy.md', 'Add a region').match(/skerry region [^`]+/g) ?? [];
-  await site.type(`${add.replace('10.0.4.1:7111', `${host}:${port + 1}`)}\n${check}`);
+  await deploy(site, blocksOf('deploy.md', 'Add a region', 'sh')[0] + check);
+  const [, sync = ''] = /`(skerry region sync)`/.exec(sectionOf('deploy.md', 'Add a region')) ?? [];
   for (const home of ['north', 'south', 'west']) expect(await site.type(`${sync} --home ${home}`)).toContain('east');
-  expect(await readsAt(site, address)).toEqual(onlyForOperator);
+  expect(await readsAt(site, '10.0.4.1')).toEqual(onlyForOperator);
 });
 
 // Needs a real nats-server.

@@ -1,6 +1,5 @@
 // Runs the manual's commands against real nodes and NATS servers. The manual's machine 10.0.R.N is 127.0.R.N here.
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { startNodeProgram } from '../../support/harness/node.ts';
 import { Program } from '../../support/harness/program.ts';
@@ -72,12 +71,6 @@ export class Site {
     for (const host of this.operator.hosts) await this.#runSystemd(host);
     return shell.stdout.slice(start, -prompt.length);
   };
-
-  /** Changes a file in the directory of `skerry cluster init`. */
-  edit(path: string, change: (text: string) => string): void {
-    const file = join(this.operator.directory, 'shop', path);
-    writeFileSync(file, change(readFileSync(file, 'utf8')));
-  }
 
   /** Kills a machine's service. It starts again after the next command. */
   async kill(address: string): Promise<void> {
