@@ -14,6 +14,7 @@ import { loadBugs } from './bugs-load.ts';
 import { lockBugs } from './bugs-locks.ts';
 import { mapBugs } from './bugs-maps.ts';
 import { mergeBugs } from './bugs-merge.ts';
+import { olderDiskBugs } from './bugs-older-disks.ts';
 import { operationBugs } from './bugs-operations.ts';
 import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
@@ -55,6 +56,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...ageBugs,
   ...topologyBugs,
   ...identityBugs,
+  ...olderDiskBugs,
   ...storageBugs,
   ...loadBugs,
   ...idleBugs,

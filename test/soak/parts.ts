@@ -32,6 +32,7 @@ const simulatorModes = [
   '--splits',
   '--lasting',
   '--older-disks',
+  '--mistakes',
   '--guards',
   '--bank --keys --placement --splits',
   '--returns --survivors --splits',
