@@ -127,6 +127,8 @@ export interface StateHeader {
   discardedFrom?: Positions | undefined;
   /** Only from cluster version 0.9. */
   blindTombstones?: BlindTombstones | undefined;
+  /** From an eviction until its records are dropped (`values/retained-deletes.ts`). Only from cluster version 0.9. */
+  retainedDeletes?: DeleteRetention | undefined;
   /** Absent until the partition stores its first deadline. */
   expiry?: ExpiryState | undefined;
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
@@ -143,6 +145,21 @@ interface BlindTombstones {
   readonly origin: ReplicaId;
   readonly sequence: number;
 }
+
+interface DeleteRetention {
+  /** The timestamp of the latest eviction. */
+  readonly evictedAt: Stamp;
+  /** The partition's clock when it learned of that eviction. */
+  readonly writtenUpTo: Stamp;
+  /** The cluster time and the log positions since which no region is evicted, or null while one is. */
+  readonly until: { readonly clusterMs: number; readonly positions: Positions } | null;
+}
+
+const deleteRetentionLayout = record<DeleteRetention>({
+  evictedAt: stamp,
+  writtenUpTo: stamp,
+  until: optional(record<NonNullable<DeleteRetention['until']>>({ clusterMs: uint48, positions: positionsLayout })),
+});
 
 interface ExpiryState {
   /** The time that decides which values have expired: the highest wall time of any entry since the last correction. */
@@ -241,6 +258,7 @@ type TaggedFields = Pick<
   | 'discardedFrom'
   | 'expiry'
   | 'blindTombstones'
+  | 'retainedDeletes'
 >;
 
 const taggedFields = tagged<TaggedFields>({
@@ -254,6 +272,7 @@ const taggedFields = tagged<TaggedFields>({
   discardedFrom: [16, positionsLayout],
   expiry: [17, record<ExpiryState>({ timeMs: uint48, returnFrom: optional(text) })],
   blindTombstones: [24, record<BlindTombstones>({ count, origin: replica, sequence: count })],
+  retainedDeletes: [80, deleteRetentionLayout],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

@@ -58,6 +58,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `w/ORIGIN/SEQ`: an entry of another region's log that is held back for a cross-partition transaction
  * - `v/ORIGIN/SEQ/KEY`: tombstones, by the region-log entry that created them
  * - `b/PAGE`: anti-entropy digests
+ * - `T/KEY`: the delete of a key that an evicted region may have overwritten
  * - `d/KEY`: a legacy tombstone, for a delete that was collected while a region is evicted
  * - `H/REVISION`, `K/KEY\0REVISION`: a chunk of the history, and its index
  * - `Hf/PREFIX`, `Hs/CHUNK`: the oldest revision that the history has of a prefix, and a sampled change

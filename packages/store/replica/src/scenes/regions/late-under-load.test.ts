@@ -3,17 +3,21 @@ import { del, evict, hasRecord, header, syncPair, connectOnly, started } from '.
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-/** r3 overwrites `k`, and r1 then deletes it without having seen that. r1 evicts r3 and collects the tombstone, while r2 keeps it. */
-function forgottenByOne(): RegionsWorld {
+/**
+ * r3 writes `k`, and r1 then deletes it without having seen that. r1 has evicted r3 and collects the tombstone, while r2 keeps it.
+ * With `isNew`, r1 creates the key only after the eviction, and so retains nothing of the delete.
+ */
+function forgottenByOne({ isNew }: { readonly isNew: boolean }): RegionsWorld {
   const world = started(3, { frameDelayMs: 20 });
-  world.ask('r1', set('k', 'first'));
-  world.until(() => hasRecord(world, 'r3', 'k'));
+  if (!isNew) world.ask('r1', set('k', 'first'));
+  world.until(() => world.isConverged());
   connectOnly(world, 'r1r2', 'r2r3');
   world.passes = (from, to, { kind }) => kind === 'beat' || (from !== 'r3' && to !== 'r3');
   world.ask('r3', set('k', 'late'));
   world.run(100);
-  world.ask('r1', del('k'));
   evict(world, 'r1', 'r3');
+  if (isNew) world.ask('r1', set('k', 'first'));
+  world.ask('r1', del('k'));
   world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 has collected the tombstone');
   expect(hasRecord(world, 'r2', 'k')).toBe(true);
   world.passes = () => true;
@@ -42,15 +46,24 @@ function shown(world: RegionsWorld): unknown[] {
   });
 }
 
-it('I9: regions agree about a deleted key after a rejoin, although writes never pause', () => {
-  const world = forgottenByOne();
-  world.heal();
-  runUnderLoad(world, 6_000);
+it.each([true, false])(
+  'I9: regions agree about a deleted key after a rejoin, although writes never pause (new key: %s)',
+  (isNew) => {
+    const world = forgottenByOne({ isNew });
+    world.heal();
+    runUnderLoad(world, 6_000);
+    expect(shown(world)).toEqual([0, 0, 0]);
+  },
+);
+
+it('I11: a region that has collected a tombstone repeats the delete, without the region that still has it', () => {
+  const world = forgottenByOne({ isNew: false });
+  syncPair(world, 'r1', 'r3');
   expect(shown(world)).toEqual([0, 0, 0]);
 });
 
 it('I9: a key that reappeared in two regions is deleted there once they reach the third, also after a restart', () => {
-  const world = forgottenByOne();
+  const world = forgottenByOne({ isNew: true });
   syncPair(world, 'r1', 'r3');
   world.run(3_000);
   expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual(['late', null, 'late']);

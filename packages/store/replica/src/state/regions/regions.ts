@@ -452,7 +452,9 @@ export class Regions {
     const stable = this.stablePositions();
     for (const [origin, state] of this.#header.origins)
       if (state.endedAt !== null && stable.get(origin) === positionMax) state.endedAt = new Map();
-    const { legacyTombstones } = this.#values;
+    const { legacyTombstones, retainedDeletes } = this.#values;
+    retainedDeletes.followEvictions();
+    retainedDeletes.drop(stable, { untilMs: this.#header.clusterMs - keepMs, limit });
     const isRetaining = retainsForEvicted(this.#header);
     if (!isRetaining && legacyTombstones.canDrop) legacyTombstones.drop(limit);
     const highest = this.#values.tombstones.collect(
@@ -461,6 +463,7 @@ export class Regions {
       (key, record) => {
         this.#values.history.onCollected(key, record);
         this.#values.global.onCollected(record.value);
+        retainedDeletes.onCollected(key, record.value);
         if (isRetaining) legacyTombstones.add(key, record.value);
       },
     );
@@ -469,9 +472,13 @@ export class Regions {
 
   /** Identifies the next work of {@link collectTombstones}; null if it has none. */
   firstCollectable(untilMs: number): string | number | null {
-    const { tombstones, legacyTombstones } = this.#values;
+    const { tombstones, legacyTombstones, retainedDeletes } = this.#values;
     if (legacyTombstones.canDrop && !retainsForEvicted(this.#header)) return this.#header.legacyTombstones.count;
-    return tombstones.firstCollectable(this.stablePositions(), this.#values.global.open.limitCollection(untilMs));
+    const stable = this.stablePositions();
+    return (
+      retainedDeletes.firstDroppable(stable, untilMs) ??
+      tombstones.firstCollectable(stable, this.#values.global.open.limitCollection(untilMs))
+    );
   }
 
   /** Identifies the first entries that every region has, and that {@link recordReports} would drop; null if there are none. */

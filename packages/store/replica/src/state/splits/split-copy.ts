@@ -16,7 +16,7 @@ const stepBytesMax = 256 * 1_024;
  * receipts, region logs, the history and the records of deletes. The conflict ledger, feed, members and placement stay
  * with the half that keeps the partition ID.
  */
-const sharedRecordKinds: ReadonlySet<string> = new Set('GHIJKLMNPYcrxzeytagvdw');
+const sharedRecordKinds: ReadonlySet<string> = new Set('GHIJKLMNPTYcrxzeytagvdw');
 
 /**
  * The storage generation in which the new partition's state is built. Generation 0 has a partition's initial, empty

@@ -2,6 +2,7 @@ import type { RegionId } from '@skerry/base';
 import {
   deadlineOf,
   equalDots,
+  equalStamps,
   isBlindTombstone,
   operationDelta,
   partOf,
@@ -96,13 +97,14 @@ export class ConflictRecorder {
 
   /**
    * True if a tombstone has lost, and it or the winner is the blind tombstone of a consistent delete. Caches leave many of those,
-   * which would push real conflicts out of the ledger.
+   * which would push real conflicts out of the ledger. It is also true if the winner repeats the same delete (`retained-deletes.ts`).
    */
   #losesNothing(loser: Discarded['loser'], value: Value): boolean {
     const { origins, clusterVersion } = this.#parts.header;
     if (loser.type !== 'register' || loser.value !== null || !isAtLeast(clusterVersion, 9)) return false;
-    const parts = [loser, partOf(value, 'register')];
-    return parts.some((part) => part !== null && isBlindTombstone(part) && origins.has(part.dot.replica));
+    const winner = partOf(value, 'register');
+    if (winner?.value === null && equalStamps(winner.stamp, loser.stamp)) return true;
+    return [loser, winner].some((part) => part !== null && isBlindTombstone(part) && origins.has(part.dot.replica));
   }
 
   /** The dot of a single write identifies its region. For other values, only the region of the incoming write is known. */

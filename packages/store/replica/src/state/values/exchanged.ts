@@ -42,8 +42,10 @@ export function join(machine: State, page: JoinedValues): void {
   const remoteContextOf = page.takenAway.seenWith(page.context);
   for (const { key, value: bytes } of page.values) {
     if (!owns(key)) continue;
-    const current = values.read(key);
     const theirs = bytes === null ? null : decodeAttributedValue(bytes);
+    const offered = partOf(theirs?.value ?? null, 'register');
+    if (offered?.value != null && !localContextOf(key).has(offered.dot)) values.repeatLaterDelete(key, offered);
+    const current = values.read(key);
     const sides = withoutStaleEffects(header, page, { own: current?.value ?? null, other: theirs?.value ?? null });
     const { state, discarded } = joinValues(
       { value: sides.own, seen: localContextOf(key), collected: header.collected },

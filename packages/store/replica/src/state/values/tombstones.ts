@@ -205,7 +205,11 @@ function encodeRecord(value: Value, clusterMs: number, positions: Positions): Ui
  * this region has since been re-seeded by a region without that log, so the log's removals were discarded with the old
  * state.
  */
-function isCollectable({ clusterMs, positions }: TombstoneRecord, stable: Positions, untilMs: number): boolean {
+export function isCollectable(
+  { clusterMs, positions }: Pick<TombstoneRecord, 'clusterMs' | 'positions'>,
+  stable: Positions,
+  untilMs: number,
+): boolean {
   if (clusterMs > untilMs) return false;
   return Array.from(positions).every(([origin, sequence]) => (stable.get(origin) ?? sequence) >= sequence);
 }

@@ -80,6 +80,7 @@ import { OwnLog, type EntryPosition } from '../regions/own-log.ts';
 import type { RegionEntry } from '../regions/region-entry.ts';
 import { RegionLog } from '../regions/region-log.ts';
 import { requestComparisons } from '../regions/uncompared.ts';
+import { RetainedDeletes } from './retained-deletes.ts';
 import { runsOf, type Run } from './set-runs.ts';
 import { Tombstones } from './tombstones.ts';
 import { ExpiryIndex } from '../expiry/expiry-index.ts';
@@ -136,6 +137,7 @@ export class Values {
   readonly log: RegionLog;
   readonly digests: Digests;
   readonly tombstones: Tombstones;
+  readonly retainedDeletes: RetainedDeletes;
   readonly records: KeyRecords;
   readonly legacyTombstones: LegacyTombstones;
   readonly conflicts: ConflictRecorder;
@@ -176,6 +178,7 @@ export class Values {
     this.records = new KeyRecords(parts.keys, parts.store, parts);
     this.legacyTombstones = new LegacyTombstones(parts);
     this.tombstones = new Tombstones(parts.keys, parts.store, this.records);
+    this.retainedDeletes = new RetainedDeletes(parts, this.own);
   }
 
   /** The committed record, tombstones included. */
@@ -203,6 +206,7 @@ export class Values {
   }
 
   end(): { changes: readonly AppliedChange[]; conflicts: readonly ConflictCount[]; stampsAhead: number } {
+    this.retainedDeletes.followEvictions();
     this.own.end();
     this.history.end();
     const { header } = this.#parts;
@@ -478,6 +482,7 @@ export class Values {
       if (entry.fields?.global?.kind !== 'commit') this.observeRemote(op, region);
       // The write already arrived by another route, and may have been deleted and collected since.
       if (header.context.has(op.dot)) continue;
+      if (op.body.type === 'register' && !header.takenAway.has(key, op)) this.repeatLaterDelete(key, op);
       const current = this.read(key);
       const remainder = lateEffect({ key, op }, { current, known: header });
       if (remainder === null) header.context.add(op.dot);
@@ -487,6 +492,17 @@ export class Values {
       } else this.mergeRemote(run, { remainder, current }, remote);
     }
     return this.endRemote(remote);
+  }
+
+  /**
+   * Call before a new register from another region is merged. If a collected tombstone would have beaten it, this writes that delete
+   * again. The register then loses in the ordinary way, here and in every region that has it.
+   */
+  repeatLaterDelete(key: string, { dot, stamp }: Pick<Operation, 'dot' | 'stamp'>): void {
+    // Global writes have their own order.
+    if (this.#parts.header.retainedDeletes === undefined || this.global.isEra(dot.replica)) return;
+    const deletion = this.retainedDeletes.deleteAfter(key, stamp, this.read(key)?.value ?? null);
+    if (deletion !== null) this.writePrepared(key, { ...deletion, dot: this.own.nextDot() });
   }
 
   #editsDeletedDocument(op: Operation, current: KeyRecord): boolean {
@@ -686,6 +702,7 @@ export class Values {
     recordFeaturesOf(record.value, header);
     if (key.charCodeAt(0) === 0 && !isLockRecordKey(key)) this.reservedWriteCount++;
     if (previous !== null) this.#recordDisplaced(previous.value, record.value);
+    if (previous !== null) this.retainedDeletes.onReplaced(key, previous.value, record.value);
     this.digests.replace(key, previous?.value ?? null, record.value);
     if (previous !== null && inheritsPassedDeadline(previous.value, record.value))
       this.conflicts.recordLostToExpiry(key, previous.value, { winner: expiredForm(record.value), region });
