@@ -155,4 +155,34 @@ export const historyBugs: readonly PlantedBug[] = [
     edits: [{ file: `${directory}/history/history.ts`, find: '!isIndexed(change) &&', replace: '' }],
     caughtBy: test(trimmingTests, 'is recorded without its value, and every read shows that value'),
   },
+  {
+    name: 'purged-value-enters-ledger',
+    what: 'A purged value that arrives after its purge is stored in the conflict ledger.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/values/conflict-recorder.ts',
+        find: 'this.#purges.hides(record.key, record.loserStamp) &&',
+        replace: "this.#purges.hides('', record.loserStamp) &&",
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/history/regions.test.ts',
+      'erases the earlier losers of its key in all regions by %s, also those that arrive later',
+    ),
+  },
+  {
+    name: 'split-leaves-conflicts',
+    what: 'A split leaves the conflicts of moved keys in the old partition, where no purge reaches them.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/splits/split-copy.ts',
+        find: 'const movedCount = this.#moveConflicts();',
+        replace: 'const movedCount = 0;',
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/history/regions.test.ts',
+      'erases the losers from before a split, and the remaining records still expire',
+    ),
+  },
 ];

@@ -50,7 +50,7 @@ describe('skerry dev with several regions', () => {
     expect(await runOn(dev, 'chaos', 'cut', 'region-1', 'region-1')).toMatchObject({ code: 1 });
   });
 
-  test('conflicts watch prints the discarded writes under its prefix, and a purge says that it leaves them', async () => {
+  test('conflicts watch prints the discarded writes under its prefix, and a purge erases them', async () => {
     const lines = at(1, 'conflicts', 'watch', 'w/', '--count', '2', '--from-start');
     const keys = ['w/1', 'other', 'w/2'];
     await writeApart([
@@ -60,9 +60,10 @@ describe('skerry dev with several regions', () => {
     expect((await lines).out.replaceAll(/^\d+:\d+\t/gm, '')).toBe(
       'w/1\toverwrote\tone (region-1)\tto two (region-2)\nw/2\toverwrote\tone (region-1)\tto two (region-2)\n',
     );
-    expect((await at(1, 'kv', 'purge', 'w/1')).err).toContain('skerry conflicts ls w/1');
+    await at(1, 'kv', 'purge', 'w/2', '--wait-regions', 'all');
     const url = `${dev.nodes()[0]?.client.replace('ws', 'http')}/v1/purge/w%2F1`;
-    expect(await (await fetch(url, { method: 'POST' })).json()).toMatchObject({ valid: true, conflicts: true });
+    expect(await (await fetch(`${url}?regions=all`, { method: 'POST' })).json()).not.toHaveProperty('conflicts');
+    for (const region of [1, 2]) expect((await at(region, 'conflicts', 'ls', 'w/')).out).not.toContain('w/');
   });
 
   test('commands fail over while a region is stopped, and that region catches up after its restart', async () => {

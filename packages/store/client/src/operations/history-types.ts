@@ -129,6 +129,6 @@ export interface RollbackResponse<V = string> extends DiffResponse<V> {
 
 /** The result of `db.purge()`. */
 export interface PurgeResponse extends WriteResponse {
-  /** Set if the home region's conflict ledger has writes of the key. A purge does not remove them. */
+  /** Set if the home region's conflict ledger still has writes of the key: newer ones, or any until an upgrade from 0.8 is finalized. */
   readonly conflicts?: true;
 }

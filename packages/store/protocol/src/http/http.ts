@@ -160,7 +160,7 @@ const keyResponse = z.strictObject({
   region: z.string(),
 });
 export const httpKeyResponseSchema: z.ZodType<HttpKeyResponse> = keyResponse;
-/** `conflicts` is set if the conflict ledger has writes of the key, which a purge does not remove. */
+/** `conflicts` is set if the conflict ledger still has writes of the key, such as newer ones. */
 export const httpPurgeResponseSchema: z.ZodType = keyResponse.extend({ conflicts: z.literal(true).exactOptional() });
 /** `warnings` says what the write of a protection or a freeze has ended or narrowed, and which patterns look wrong. */
 export const httpRuleWriteResponseSchema: z.ZodType = keyResponse.extend({

@@ -118,7 +118,7 @@ export const historyPaths: JsonObject = {
     parameters: [keyParameter],
     post: operation(
       'purgeKey',
-      "Remove a key's old values from the history of all regions. The current value stays; version is null if there is none. conflicts is true if the conflict ledger still has writes of the key.",
+      "Remove a key's old values from the history and the conflict ledger of all regions. The current value stays; version is null if there is none. conflicts is true if the conflict ledger still has writes of the key.",
       [blocking, timeout, regions, idempotencyKey, session],
       { 200: { ...keyAnswer, content: json('PurgeResponse') } },
     ),

@@ -393,8 +393,10 @@ export class StateMachine implements Machine {
   /** The cluster time of the oldest record in the conflict ledger; infinity if the ledger is empty. */
   oldestConflictMs(): number {
     const { first, next } = this.header.conflicts;
-    const record = first === next ? undefined : this.store.get(this.keys.conflict(first));
-    return record === undefined ? Number.POSITIVE_INFINITY : decodeConflict(record).clusterMs;
+    // A purge leaves gaps in the numbers.
+    const [record] =
+      first === next ? [] : this.store.scan({ ...this.keys.range('o'), from: this.keys.conflict(first), limit: 1 });
+    return record === undefined ? Number.POSITIVE_INFINITY : decodeConflict(record.value).clusterMs;
   }
 
   /** The conflict ledger's records with numbers below `number`, newest first. */

@@ -1,6 +1,8 @@
-import { regionId } from '@skerry/base';
+import { regionId, utf8Decode } from '@skerry/base';
+import { registerValue } from '@skerry/crdt';
 import type { Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
+import { decodeConflict } from '../../state/values/ledger.ts';
 import {
   answerOf,
   changesOf,
@@ -11,7 +13,7 @@ import {
   type Ask,
 } from '../../testing/history.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
-import { setOn } from '../../testing/splits.ts';
+import { isSplit, manyKeys, setOn } from '../../testing/splits.ts';
 import { set } from '../../testing/world.ts';
 
 function started(options: RegionsOptions = {}): {
@@ -142,4 +144,70 @@ it('the first writes of a new cluster keep their authors in every partition', ()
   for (const key of ['a', 'b', 'c', 'd']) at('r1')(set(key, key), { author: 'ann' });
   converge();
   expect(changesOf(at('r3'), '', { prefix: true }).map(({ author }) => author)).toEqual(['ann', 'ann', 'ann', 'ann']);
+});
+
+describe('a purge and the conflict ledger', () => {
+  /** The values in the stored ledger of each region. */
+  function ledgers(world: RegionsWorld): string[][] {
+    return world.regions.map((region) => {
+      const states = world
+        .world(region)
+        .core('n1')
+        .replicasForTests.map(({ state }) => state);
+      const records = states.flatMap((state) =>
+        [...state.conflictsBelow(Infinity)].map(({ record }) => decodeConflict(record.slice())),
+      );
+      return records.map(({ key, loser }) => `${key}=${utf8Decode(registerValue(loser) ?? new Uint8Array())}`).sort();
+    });
+  }
+
+  /** r2 writes a secret that loses to a concurrent write of r1. The regions stay apart. */
+  function writeApart({ world, at }: ReturnType<typeof started>, keys: readonly string[]): void {
+    world.cut('r1', 'r2');
+    for (const key of keys) at('r2')(set(key, 'secret'));
+    world.run(10);
+    for (const key of keys) at('r1')(set(key, 'public'));
+  }
+
+  it.each([
+    ['the log', {}],
+    ['anti-entropy', { limits: { regionLogBytesMax: 1 } }],
+  ])('erases the earlier losers of its key in all regions by %s, also those that arrive later', (_, options) => {
+    const scene = started({ nodes: [1, 1], ...options });
+    const { world, at, converge } = scene;
+    at('r2')({ kind: 'setHistory', enabled: false });
+    writeApart(scene, ['k', 'other']);
+    world.heal();
+    converge();
+    expect(ledgers(world).flat()).toContain('k=secret');
+    writeApart(scene, ['late']);
+    for (const key of ['k', 'late']) at('r1')({ kind: 'purge', key });
+    world.run(3_000);
+    world.heal();
+    converge();
+    world.run(3_000);
+    expect(new Set(ledgers(world).flat())).toEqual(new Set(['other=secret']));
+
+    writeApart(scene, ['k']);
+    world.heal();
+    converge();
+    expect(ledgers(world).flat()).toContain('k=secret');
+  });
+
+  it('erases the losers from before a split, and the remaining records still expire', () => {
+    const scene = started({ nodes: [1, 1], limits: { ledgerAgeMs: 30_000 } });
+    const { world, at, converge } = scene;
+    const keys = manyKeys.slice(0, 8);
+    writeApart(scene, [...keys, 'other']);
+    world.heal();
+    converge();
+    at('r1')({ kind: 'splitPartitions', count: 2 });
+    world.until(() => world.regions.every((region) => isSplit(world.world(region), 2)), 10_000, 'the split');
+    expect(ledgers(world).map(({ length }) => length)).toEqual([9, 9]);
+    for (const key of keys) at('r1')({ kind: 'purge', key });
+    world.run(1_000);
+    expect(ledgers(world)).toEqual([['other=secret'], ['other=secret']]);
+    world.run(40_000);
+    expect(ledgers(world)).toEqual([[], []]);
+  });
 });

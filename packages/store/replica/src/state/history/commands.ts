@@ -51,7 +51,7 @@ export const purgeCommands: WriteDefinitions<PurgeCommand> = {
       const current = valueAt(machine, key);
       const below = current === null ? values.nextStamp() : valueStamp(current);
       recordFeature(revisionsFeature, header);
-      values.history.purge(key, below);
+      values.purge([{ key, below }]);
       values.own.purge({ key, below });
       return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : valueVersion(current) };
     },
@@ -104,9 +104,8 @@ export const historyCommands: ChangeDefinitions<HistoryCommand> = {
   adoptPurges: {
     code: 89,
     fields: { purges: purgedKeysLayout },
-    apply({ values: { history: keyHistory }, owns }, command) {
-      for (const purge of command.purges)
-        if (owns(purge.key) && !keyHistory.purges.covers(purge)) keyHistory.purge(purge.key, purge.below);
+    apply({ values, owns }, { purges }) {
+      values.purge(purges.filter((purge) => owns(purge.key) && !values.history.purges.covers(purge)));
     },
   },
   historyRestored: {

@@ -21,6 +21,7 @@ import { isIndexed, type LoggedChange, type RegisterVersion } from './chunk.ts';
 import { Floors } from './floors.ts';
 import { KeyBlocks } from './key-blocks.ts';
 import type { HistoryMeta } from './meta.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
 import { FeedPurges } from '../watch/feed-purges.ts';
 import type { Note } from './note.ts';
 import { Purges } from './purges.ts';
@@ -98,7 +99,8 @@ export class History {
 
   /** Erases the key's values that have a timestamp below `below`, and hides them from watches. */
   purge(key: string, below: Stamp): void {
-    if (this.meta.isEnabled) this.purges.add(key, below);
+    // Without history, the conflict ledger still needs the record.
+    if (this.meta.isEnabled || isAtLeast(this.#header.clusterVersion, 9)) this.purges.add(key, below);
     this.feedPurges.add(key, below);
   }
 

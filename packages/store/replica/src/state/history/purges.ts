@@ -33,16 +33,19 @@ export class Purges {
     this.#parts = parts;
     const range = parts.keys.range('P');
     this.#prefix = range.from;
-    for (const { key, value } of parts.header.history.generation === 0 ? [] : parts.store.scan(range))
+    for (const { key, value } of parts.store.scan(range))
       this.#byKey.set(key.slice(range.from.length), decoded(layout, value));
   }
 
   add(key: string, below: Stamp): void {
     const { header, store } = this.#parts;
-    const purge = { below: stampMax(below, this.#byKey.get(key)?.below ?? below), scrub: requestScrub(header.history) };
+    const meta = header.history;
+    const scrub = meta.isEnabled ? requestScrub(meta) : meta.scrubsDone;
+    const purge = { below: stampMax(below, this.#byKey.get(key)?.below ?? below), scrub };
     this.#byKey.set(key, purge);
     this.addedCount++;
     store.defer(this.#prefix + key, encoded(layout, purge));
+    if (!meta.isEnabled && this.#byKey.size > scrubbedPurgesMax) this.dropOldest();
   }
 
   /** Returns a past version of the key, without its value if that is purged. */

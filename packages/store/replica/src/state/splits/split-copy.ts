@@ -4,6 +4,8 @@ import { Digests } from '../values/digests.ts';
 import { requestScrub } from '../history/meta.ts';
 import { HeaderWriter } from '../stored-header.ts';
 import { decodeKeyRecord } from '../values/key-record.ts';
+import { conflictKey } from '../values/ledger.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
 import { halvesOf, hasKey, type Slice } from './slice.ts';
 import type { StateMachine } from '../state-machine.ts';
 
@@ -13,7 +15,7 @@ const stepBytesMax = 256 * 1_024;
 
 /**
  * The kinds of records that both halves keep (see `store/keys.ts`): retry records, idempotency keys, global calls, leases, lock delays,
- * receipts, region logs, the history and the records of deletes. The conflict ledger, feed, members and placement stay
+ * receipts, region logs, the history and the records of deletes. The feed, members and placement stay
  * with the half that keeps the partition ID.
  */
 const sharedRecordKinds: ReadonlySet<string> = new Set('GHIJKLMNPTYcrxzeytagvdw');
@@ -118,16 +120,31 @@ export class SplitCopy {
     if (header.history.isEnabled) requestScrub(header.history);
     new HeaderWriter(store, keys).write(header);
     store.defer(keys.splitCleanup, new Uint8Array(0));
+    const movedCount = this.#moveConflicts();
     if (!this.#storesCopy) return;
     digests.save({ isNew: true });
     const overrides = {
       split: { ...header.split, wanted: 0 },
-      conflicts: { first: 0, next: 0 },
+      conflicts: { first: 0, next: movedCount },
       feedFirst: header.applied + 1,
       voters: undefined,
       roles: undefined,
     };
     new HeaderWriter(store, this.#targetKeys).write({ ...header, ...overrides });
+  }
+
+  /** A purge reaches only the partition of its key, so the key's conflicts must move with it. Returns how many have moved. */
+  #moveConflicts(): number {
+    const { store, header, keys } = this.#state;
+    if (!isAtLeast(header.clusterVersion, 9)) return 0;
+    const moved: StorageRecord[] = [];
+    for (const { key, value } of store.scan(keys.range('o')))
+      if (hasKey(this.#newSlice, conflictKey(value))) moved.push({ key, value: value.slice() });
+    for (const [number, { key, value }] of moved.entries()) {
+      store.deferDelete(key);
+      if (this.#storesCopy) store.defer(this.#targetKeys.conflict(number), value);
+    }
+    return moved.length;
   }
 
   #copyChanged(): void {

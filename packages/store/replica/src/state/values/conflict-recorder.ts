@@ -1,5 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import {
+  compareStamps,
   deadlineOf,
   equalDots,
   equalStamps,
@@ -22,7 +23,9 @@ import { hasRule } from '../legacy/replay-rules.ts';
 import { isAtLeast } from '../upgrades/cluster-version.ts';
 import type { GlobalState } from '../global/global-state.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import { encodeConflict, type ConflictRecord } from './ledger.ts';
+import type { PurgedKey } from '../history/purged-key.ts';
+import type { Purges } from '../history/purges.ts';
+import { conflictKey, decodeConflict, encodeConflict, type ConflictRecord } from './ledger.ts';
 
 /** The fields of a conflict that label its metric. The ledger has the details. */
 export interface ConflictCount {
@@ -35,13 +38,15 @@ export interface ConflictCount {
 export class ConflictRecorder {
   readonly #parts: MachineParts;
   readonly #global: GlobalState;
+  readonly #purges: Purges;
   #wallMs = 0;
   /** Collected while one batch is applied. */
   #counts: ConflictCount[] = [];
 
-  constructor(parts: MachineParts, global: GlobalState) {
+  constructor(parts: MachineParts, global: GlobalState, purges: Purges) {
     this.#parts = parts;
     this.#global = global;
+    this.#purges = purges;
   }
 
   /** Starts a batch. `wallMs` is the batch's wall-clock time. */
@@ -177,12 +182,31 @@ export class ConflictRecorder {
   }
 
   add(record: Omit<ConflictRecord, 'clusterMs' | 'timeMs'>): void {
-    const { conflicts, clusterMs } = this.#parts.header;
+    const { conflicts, clusterMs, clusterVersion } = this.#parts.header;
+    this.#counts.push({ reason: record.reason, loserRegion: record.loserRegion, winnerRegion: record.winnerRegion });
+    // A purged value can arrive after its purge, from a region that was disconnected.
+    if (this.#purges.hides(record.key, record.loserStamp) && isAtLeast(clusterVersion, 9)) return;
     this.#parts.store.defer(
       this.#parts.keys.conflict(conflicts.next++),
       encodeConflict({ ...record, timeMs: this.#wallMs, clusterMs }),
     );
-    this.#counts.push({ reason: record.reason, loserRegion: record.loserRegion, winnerRegion: record.winnerRegion });
+  }
+
+  /** Deletes the records of the purged keys, except for conflicts between later writes. The ledger is small, so it needs no index by key. */
+  erase(purges: readonly PurgedKey[]): void {
+    const { header, keys, store } = this.#parts;
+    if (purges.length === 0 || !isAtLeast(header.clusterVersion, 9)) return;
+    const belowByKey = new Map(purges.map(({ key, below }) => [key, below]));
+    const erased: string[] = [];
+    for (const { key: name, value } of store.scan(keys.range('o'))) {
+      const below = belowByKey.get(conflictKey(value));
+      if (below === undefined) continue;
+      const { loserStamp, winnerStamp, reason } = decodeConflict(value);
+      // A rejected write can be later than the current value, which `below` spares.
+      if (reason === 'rejected' || compareStamps(loserStamp, below) < 0 || compareStamps(winnerStamp, below) <= 0)
+        erased.push(name);
+    }
+    for (const name of erased) store.deferDelete(name);
   }
 }
 

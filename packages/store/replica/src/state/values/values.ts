@@ -50,6 +50,7 @@ import { recordFeaturesOf, safeEvictionFeature } from '../upgrades/features.ts';
 import { isAtLeast } from '../upgrades/cluster-version.ts';
 import { GlobalState } from '../global/global-state.ts';
 import { History } from '../history/history.ts';
+import type { PurgedKey } from '../history/purged-key.ts';
 import { hasRule } from '../legacy/replay-rules.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from '../history/attributes.ts';
@@ -159,8 +160,8 @@ export class Values {
   constructor(parts: ValuesParts) {
     this.#parts = parts;
     this.global = new GlobalState(parts);
-    this.conflicts = new ConflictRecorder(parts, this.global);
     this.history = new History(parts);
+    this.conflicts = new ConflictRecorder(parts, this.global, this.history.purges);
     this.expiry = new ExpiryIndex(parts);
     this.#writerRegion = {
       region: parts.region,
@@ -466,6 +467,12 @@ export class Values {
     return ops.length > 0;
   }
 
+  /** Erases past values from the history, the feed and the conflict ledger. */
+  purge(purges: readonly PurgedKey[]): void {
+    for (const { key, below } of purges) this.history.purge(key, below);
+    this.conflicts.erase(purges);
+  }
+
   /** Marks a dot as seen without sending an effect to other regions. */
   settle(dot: Operation['dot']): void {
     this.#parts.header.context.add(dot);
@@ -527,7 +534,7 @@ export class Values {
     this.publishExpiriesOf(entry.effects);
     this.history.note = note;
     this.history.callerRegion = global?.kind === 'commit' ? global.region : null;
-    if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
+    if (purge !== undefined && this.#parts.owns(purge.key)) this.purge([purge]);
     const leasedDots = leased === undefined ? null : new Set(leased);
     return { entry, at, region, leasedDots, firstChange: this.#changes.length };
   }
