@@ -134,7 +134,7 @@ export const globalChangeBugs: readonly PlantedBug[] = [
   {
     name: 'global-split-drops-records',
     what: 'The new half of a split lacks the records and the outcomes.',
-    edits: [{ file: `${source}/state/splits/split-copy.ts`, find: "'GHIJKLMNPY", replace: "'HIJKLMNPY" }],
+    edits: [{ file: `${source}/state/splits/split-copy.ts`, find: "'GHIJKLMNPTY", replace: "'HIJKLMNPTY" }],
     caughtBy: test(changes, 'leaves both halves with the outcomes, and with new ballots'),
   },
   {

@@ -100,7 +100,7 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/replica/src/state/splits/split-copy.ts',
-        find: "new Set('GHIJKLMNPYcrxzeytagvdw')",
+        find: "new Set('GHIJKLMNPTYcrxzeytagvdw')",
         replace: "new Set('Geytagvdw')",
       },
     ],

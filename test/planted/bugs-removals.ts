@@ -72,4 +72,49 @@ export const removalBugs: readonly PlantedBug[] = [
     edits: [{ file: stage, find: 'value === undefined || isKnownTo(value, seen)', replace: 'value !== null' }],
     caughtBy: test(counts, 'a read times out if it cannot pass the write on'),
   },
+  {
+    name: 'late-overwrite-by-log',
+    what: "An evicted region's overwrite that arrives in its log brings back a deleted key.",
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/values/values.ts',
+        find: 'this.repeatLaterDelete(key, op);',
+        replace: 'void 0;',
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/regions/late-overwrites.test.ts',
+      'I11, I12: lose to a later delete, and go to the conflict ledger',
+    ),
+  },
+  {
+    name: 'late-overwrite-by-anti-entropy',
+    what: "An evicted region's overwrite that arrives by anti-entropy brings back a deleted key.",
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/values/exchanged.ts',
+        find: 'values.repeatLaterDelete(key, offered);',
+        replace: 'void 0;',
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/regions/late-overwrites.test.ts',
+      'I11, I12: lose to a later delete, and go to the conflict ledger',
+    ),
+  },
+  {
+    name: 'retained-deletes-dropped-early',
+    what: "The retained deletes are dropped at a readmission, before the region's writes have arrived.",
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/values/retained-deletes.ts',
+        find: '!isCollectable(until, stable, untilMs)',
+        replace: 'until.clusterMs > untilMs',
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/regions/late-overwrites.test.ts',
+      'I26: only the deletes of keys from before the eviction are retained, until the region has caught up',
+    ),
+  },
 ];

@@ -34,9 +34,19 @@ export function judgeCommitted(journal: Journal, { observer, index, firstLife }:
   return [...checkCommittedOnce(writes, committed), ...checkCommitted(applied, committed)];
 }
 
+/** The keys for which an operator has requested a purge, which erases their records from the conflict ledgers. */
+export function purgedKeys({ worlds }: { readonly worlds: readonly World[] }): ReadonlySet<string> {
+  return new Set(worlds.flatMap(({ writers }) => [...(writers?.purges.keys() ?? [])]));
+}
+
 /** I12: an acknowledged quorum-less write that did not become the value is in the conflict ledger. */
-export function judgeLosers(journal: Journal, conflicts: readonly Conflict[]): RunViolation[] {
+export function judgeLosers(
+  journal: Journal,
+  conflicts: readonly Conflict[],
+  purged: ReadonlySet<string>,
+): RunViolation[] {
   const losers = journal.entries.flatMap(({ input, receipt, forsaken, process }) => {
+    if (purged.has(input.key)) return [];
     if (receipt === null || forsaken || receipt.state === 'promoted' || receipt.state === 'merged') return [];
     return [{ key: input.key, value: input.op === 'set' ? input.value : null, process, state: receipt.state }];
   });
@@ -61,9 +71,12 @@ export function judgeDiscarded(
       return before !== undefined && change.home === index ? [{ key: change.key, value: before.value }] : [];
     });
   });
+  const purged = purgedKeys({ worlds });
   const applied = journal.entries.flatMap((entry): RecordedWrite[] => {
     const { forsaken, input, process } = entry;
-    return forsaken || !isApplied(entry) ? [] : [{ key: input.key, value: writtenBy(entry), process }];
+    return forsaken || !isApplied(entry) || purged.has(input.key)
+      ? []
+      : [{ key: input.key, value: writtenBy(entry), process }];
   });
   return checkDiscarded(applied, { visible, replaced, ledger: conflicts });
 }

@@ -7,14 +7,16 @@ import type { World } from '../world.ts';
 /**
  * The keys at which an evicted region's older write arrived after a tombstone was collected, each with the version from
  * which the key regressed. Last-writer-wins does not hold for these keys (docs/guarantees.md). This is the only anomaly
- * that an eviction excuses.
+ * that an eviction excuses, and not where the region must have retained the delete.
  */
 export type Fallen = ReadonlyMap<string, string>;
 
-export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>): Fallen {
+export function fallenIn({ worlds, evicted, plan }: Pick<System, 'worlds' | 'evicted' | 'plan'>): Fallen {
   const late = new Set(worlds.flatMap(({ region, index }) => (evicted.has(region) ? [index] : [])));
   const fallen = new Map<string, string>();
   for (const { observer, index } of worlds) {
+    // A region that was evicted itself can learn of a delete without its tombstone, and 0.8 retains no deletes.
+    const retainsDeletes = !late.has(index) && plan.finalizeShare === undefined;
     const highest = new Map<string, Committed>();
     // An older delete that arrives after a tombstone was collected exposes no older version itself, but the next write
     // may.
@@ -28,13 +30,28 @@ export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>
         continue;
       }
       const followsLateDelete = version > (lateDeletes.get(key) ?? version);
-      const falls = (value !== null && late.has(home)) || followsLateDelete;
+      const isLateWrite = value !== null && late.has(home);
+      const isRetained = isLateWrite && retainsDeletes && overwritesValueOf(index, change, worlds[home]);
+      const falls = (isLateWrite && !isRetained) || followsLateDelete;
       const isLateDelete = value === null && late.has(home) && home !== index && before.value === null;
       if (isLateDelete) lateDeletes.set(key, version);
       else if (falls && before.version > (fallen.get(key) ?? '')) fallen.set(key, before.version);
     }
   }
   return fallen;
+}
+
+/**
+ * True if the write, or a series of overwrites that it ends, replaced a value of the region `index` in the writer's region. An evicted
+ * region receives nothing, so that value existed at the eviction.
+ */
+function overwritesValueOf(index: number, { key, version, home }: Committed, writer: World | undefined): boolean {
+  const changes = writer?.observer.committed.filter((change) => change.key === key) ?? [];
+  const at = changes.findIndex((change) => change.version === version);
+  const replaced = changes
+    .slice(0, Math.max(at, 0))
+    .findLast((change) => change.home !== home || change.value === null);
+  return replaced?.home === index && replaced.value !== null;
 }
 
 /**

@@ -21,7 +21,7 @@ import type { Answer, ConflictEntry, ListEntry } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 import { isClientKey, textOf } from '../clients/caller.ts';
 import type { Arrival, Entry, Journal } from '../clients/journal.ts';
-import { judgeCommitted, judgeDiscarded, judgeLosers, judgeRefused } from './judge-conflicts.ts';
+import { judgeCommitted, judgeDiscarded, judgeLosers, judgeRefused, purgedKeys } from './judge-conflicts.ts';
 import { checkMerges, isTyped, type Conflict, type Held } from './judge-merges.ts';
 import type { Committed } from '../observer.ts';
 import { storedCopies, storedLedger } from '../placement.ts';
@@ -88,7 +88,10 @@ export function judge(
   // checks registers.
   if (worlds.every(({ firstLife }) => firstLife === null))
     violations.push(...judgeRegisters(system, journal, { lists, conflicts, isJudged }));
-  violations.push(...judgeLosers(journal, conflicts), ...checkMerges(journal, { lists, conflicts }));
+  violations.push(
+    ...judgeLosers(journal, conflicts, purgedKeys(system)),
+    ...checkMerges(journal, { lists, conflicts }),
+  );
   if (system.plan.returns !== undefined) violations.push(...judgeByModel(system, conflicts));
   return { violations, unknown };
 }

@@ -2,6 +2,7 @@ import { assertPresent, hashText } from '@skerry/base';
 import { judgeByRule, type RuledWrite } from '@skerry/checkers';
 import { dotToText, stampToText, removedWrites, valueDots, type OperationBody, type Value } from '@skerry/crdt';
 import { textOf } from '../clients/caller.ts';
+import { purgedKeys } from '../judges/judge-conflicts.ts';
 import type { Conflict } from '../judges/judge-merges.ts';
 import { holdersIn } from '../placement.ts';
 import { partitionCountIn } from '../splits.ts';
@@ -25,11 +26,13 @@ export function judgeByModel(system: System, conflicts: readonly Conflict[]): Ru
     if (judged.test(key)) byKey.set(key, [...(byKey.get(key) ?? []), write]);
   };
   const lost = new Set(conflicts.map(({ key, loser }) => `${key}=${loser}`));
+  const purged = purgedKeys(system);
   /** The dots of the writes in the region logs, by key and version. */
   const logged = new Map<string, string>();
   for (const write of system.worlds.flatMap(({ ownWrites }) => ownWrites?.all ?? [])) {
     const { body } = write.op;
-    const ruled = ruledOf(write, body.type === 'register' && lost.has(`${write.key}=${textOf(body.value)}`));
+    const isInLedger = body.type === 'register' && lost.has(`${write.key}=${textOf(body.value)}`);
+    const ruled = ruledOf(write, isInLedger || purged.has(write.key));
     logged.set(`${write.key} ${ruled.version}`, ruled.name);
     add(write.key, ruled);
   }
