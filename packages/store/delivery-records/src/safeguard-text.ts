@@ -57,3 +57,12 @@ function checksText({ digest, format, secret }: SchemaSafeguard): string {
   const checks = digest === null ? 'checks the syntax' : 'checks a JSON Schema';
   return `${checks}${format === null ? '' : ` in the format ${format}`}${secret ? ', and hides the values' : ''}`;
 }
+
+/** Names the regions that lack a change of a rule, a schema or access. `unconfirmed` is null if the regions are unknown. */
+export function unconfirmedWarnings(unconfirmed: readonly string[] | null): string[] {
+  if (unconfirmed?.length === 0) return [];
+  const others = unconfirmed === null ? 'any other region' : unconfirmed.join(', ');
+  return [
+    `not confirmed by ${others}. A region keeps its earlier rules until the change reaches it; see skerry region ls`,
+  ];
+}

@@ -1,12 +1,16 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { unconfirmedWarnings } from '@skerry/delivery-records';
 import { accessEnabledKey, type AuditAction, type NodeAccess } from '@skerry/node';
 import { markAudited } from './audit-routes.ts';
 import { requireOperate, senderOf, setCaller } from './callers.ts';
-import type { HttpDispatcher } from './dispatcher.ts';
+import type { Confirmation, HttpDispatcher } from './dispatcher.ts';
 import { rejectExpiry } from './expiry.ts';
 import { readQuery } from './parameters.ts';
 import { HttpError } from './problem.ts';
 import { writeSystemRecord } from './system-records.ts';
+
+/** How long the regions that are up may take to confirm a change. */
+const confirmMs = 5_000;
 
 /** The steps shared by all routes that administer access rules. */
 export class AccessAdmin {
@@ -61,9 +65,17 @@ export class AccessAdmin {
     this.access.audit.write(senderOf(raw), what, details);
   }
 
-  /** Logs the warnings, and returns them as a response field. */
-  warn(warnings: readonly string[]): { readonly warnings?: readonly string[] } {
-    this.access.warn(warnings);
-    return warnings.length === 0 ? {} : { warnings };
+  /**
+   * Returns the response fields of a stored change: the regions that have it and those that lack it, unless the cluster has one region,
+   * and the warnings, which it also logs.
+   */
+  async report(
+    reply: FastifyReply,
+    given: readonly string[] = [],
+  ): Promise<Partial<Confirmation> & { readonly warnings?: readonly string[] }> {
+    this.access.warn(given);
+    const regions = this.#dispatcher.hasOtherRegions ? await this.#dispatcher.confirmRegions(reply, confirmMs) : null;
+    const warnings = [...given, ...(regions === null ? [] : unconfirmedWarnings(regions.unconfirmed))];
+    return { ...regions, ...(warnings.length > 0 && { warnings }) };
   }
 }

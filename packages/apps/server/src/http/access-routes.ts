@@ -65,7 +65,7 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     ];
     await admin.store(reply, roleKey(name), record);
     admin.audit(request, ['set', 'a role'], { role: name, ...record });
-    return { name, ...record, ...admin.warn(warnings) };
+    return { name, ...record, ...(await admin.report(reply, warnings)) };
   });
   app.delete(`${rolesPath}*`, async (request, reply) => {
     admin.authorize(request);
@@ -85,7 +85,7 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
       );
     await admin.delete(reply, roleKey(name));
     admin.audit(request, ['delete', 'a role'], { role: name });
-    return { name };
+    return { name, ...(await admin.report(reply)) };
   });
 }
 
@@ -101,7 +101,8 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const record: TokenRecord = { ...body, hash, madeMs: nowMs };
     await admin.store(reply, tokenKey(id), record);
     admin.audit(request, ['make', 'a token'], { token: id, ...body });
-    return reply.code(201).send({ id, ...body, token: text });
+    const report = await admin.report(reply);
+    return reply.code(201).send({ id, ...body, token: text, ...report });
   });
   app.put(`${tokensPath}*`, async (request, reply) => {
     admin.authorize(request);
@@ -109,7 +110,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const record = readJson(request.headers['content-type'], request.body, savedTokenSchema);
     await admin.store(reply, tokenKey(id), record);
     admin.audit(request, ['restore', 'a token'], { token: id, name: record.name, roles: record.roles });
-    return { id, name: record.name };
+    return { id, name: record.name, ...(await admin.report(reply)) };
   });
   app.delete(`${tokensPath}*`, async (request, reply) => {
     admin.authorize(request);
@@ -118,7 +119,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const warnings = lockoutWarnings(table, { roles: table.roles, tokens }, Date.now());
     await admin.delete(reply, tokenKey(id));
     admin.audit(request, ['delete', 'a token'], { token: id, name: record.name });
-    return { id, name: record.name, ...admin.warn(warnings) };
+    return { id, name: record.name, ...(await admin.report(reply, warnings)) };
   });
 }
 

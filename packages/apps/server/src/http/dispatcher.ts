@@ -83,6 +83,11 @@ export interface WriteOptions {
   readonly keepsDeadline?: boolean;
 }
 
+export interface Confirmation {
+  readonly confirmed: readonly string[];
+  readonly unconfirmed: readonly string[] | null;
+}
+
 type KeyTarget = { readonly key: string } & (
   | { readonly kind: 'get' }
   | { readonly kind: 'read'; readonly type: ValueType }
@@ -237,6 +242,21 @@ export class HttpDispatcher {
   async awaitArrivals(reply: FastifyReply, prefix: string, timeoutMs: number): Promise<void> {
     const operation = { kind: 'list', prefix, after: '', limit: 1, keysOnly: true, consistent: true } as const;
     await this.#ask(reply, { operation, timeoutMs, regions: 'reachable' });
+  }
+
+  /**
+   * Waits until the regions that are up have everything that this region has committed. Returns the regions that have confirmed it, and
+   * the others, including the evicted ones. `unconfirmed` is null if the node cannot list the regions.
+   */
+  async confirmRegions(reply: FastifyReply, timeoutMs: number): Promise<Confirmation> {
+    const spread = await this.#ask(reply, { operation: { kind: 'replicated' }, timeoutMs, regions: 'reachable' });
+    const confirmed = new Set<string>([this.region, ...(spread.kind === 'replicated' ? spread.replicatedTo : [])]);
+    const list = await this.#ask(reply, { operation: { kind: 'regions' }, timeoutMs });
+    const names = list.kind === 'regions' ? list.regions.map(({ region }) => region) : null;
+    return {
+      confirmed: [...confirmed].sort(),
+      unconfirmed: names?.filter((name) => !confirmed.has(name)).sort() ?? null,
+    };
   }
 
   /** Reads all partitions. */

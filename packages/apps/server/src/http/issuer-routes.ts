@@ -55,7 +55,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
       ...(keys?.failure == null ? [] : [`cannot fetch the signing keys: ${keys.failure}`]),
       ...(hasClientSecret ? [publicSecretWarning] : []),
     ];
-    return { name, ...record, ...(warnings.length > 0 && { warnings }) };
+    return { name, ...record, ...(await admin.report(reply, warnings)) };
   });
   app.delete(`${issuersPath}*`, async (request, reply) => {
     admin.authorize(request);
@@ -66,7 +66,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     admin.audit(request, ['delete', 'an issuer'], { issuer: name });
     const orphaned = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
     const warning = `these bindings remain, and would apply to a new issuer named ${name}: ${orphaned.join(', ')}`;
-    return { name, ...admin.warn(orphaned.length === 0 ? [] : [warning]) };
+    return { name, ...(await admin.report(reply, orphaned.length === 0 ? [] : [warning])) };
   });
 
   app.put(`${bindingsPath}*`, async (request, reply) => {
@@ -80,7 +80,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     if (!isDeepStrictEqual(issuers.bindings.get(name), record)) admin.refuseRisks(request, risks);
     await admin.store(reply, bindingKey(name), record);
     admin.audit(request, ['set', 'a binding'], { binding: name, ...record });
-    return { name, ...record, ...admin.warn([...risks, ...bindingWarnings(record)]) };
+    return { name, ...record, ...(await admin.report(reply, [...risks, ...bindingWarnings(record)])) };
   });
   app.delete(`${bindingsPath}*`, async (request, reply) => {
     admin.authorize(request);
@@ -88,7 +88,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     if (!issuers.bindings.has(name)) throw new HttpError('NOT_FOUND', `binding ${name} does not exist`);
     await admin.delete(reply, bindingKey(name));
     admin.audit(request, ['delete', 'a binding'], { binding: name });
-    return { name };
+    return { name, ...(await admin.report(reply)) };
   });
 
   app.post('/v1/access/explain', async (request) => {

@@ -4,6 +4,7 @@ import { CliError, exitCode } from '@skerry/processes';
 import { checkAssignedName } from '../../shared/base/assignment.ts';
 import {
   callAccess,
+  confirmedLine,
   recordPath,
   type Binding,
   type Issuer,
@@ -106,7 +107,9 @@ export function setIssuerCommand(context: CliContext): Command {
     const body = { url, audience, ...client, nameClaim, ca, jwks, keepKeysMs: flags.keepKeys };
     const path = recordPath('issuer', name, flags.allowUnsafe);
     const issuer = await callAccess<Issuer>(settings, context, { method: 'PUT', path, body });
-    context.terminal.out(settings.output === 'json' ? formatJson(issuer) : issuerTable([issuer]));
+    context.terminal.out(
+      settings.output === 'json' ? formatJson(issuer) : issuerTable([issuer]) + confirmedLine(issuer),
+    );
     return exitCode.valid;
   });
 }
@@ -138,7 +141,9 @@ export function setBindingCommand(context: CliContext): Command {
     const body = { issuer: flags.issuer, claims: flags.claim.map(claimOf), roles: flags.role };
     const path = recordPath('binding', name, flags.allowUnsafe);
     const binding = await callAccess<Binding>(settings, context, { method: 'PUT', path, body });
-    context.terminal.out(settings.output === 'json' ? formatJson(binding) : bindingTable([binding]));
+    context.terminal.out(
+      settings.output === 'json' ? formatJson(binding) : bindingTable([binding]) + confirmedLine(binding),
+    );
     return exitCode.valid;
   });
 }

@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import {
   callAccess,
+  confirmedLine,
   type AccessRules,
   type Limit,
   type Role,
@@ -117,7 +118,7 @@ function setRoleCommand(context: CliContext): Command {
         ...(isLimited ? { limit: { requestsPerSecond, bytesPerSecond } } : {}),
       },
     });
-    context.terminal.out(settings.output === 'json' ? formatJson(role) : roleTable([role]));
+    context.terminal.out(settings.output === 'json' ? formatJson(role) : roleTable([role]) + confirmedLine(role));
     return exitCode.valid;
   });
 }
@@ -141,6 +142,7 @@ function createTokenCommand(context: CliContext): Command {
       });
       // Print only the token to standard output, so that a script can capture it.
       context.terminal.out(settings.output === 'json' ? formatJson(made) : `${made.token}\n`);
+      if (settings.output !== 'json') context.terminal.err(confirmedLine(made));
       return exitCode.valid;
     },
   );
@@ -161,7 +163,7 @@ function deleteCommand(context: CliContext, kind: keyof typeof deletions, argume
       method: 'DELETE',
       path: `${kind}/${encodeURIComponent(name)}`,
     });
-    context.terminal.out(settings.output === 'json' ? formatJson(gone) : 'deleted\n');
+    context.terminal.out(settings.output === 'json' ? formatJson(gone) : `deleted\n${confirmedLine(gone)}`);
     return exitCode.valid;
   });
 }

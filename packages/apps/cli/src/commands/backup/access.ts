@@ -83,6 +83,7 @@ class AccessRestore implements RestoredAccess {
   readonly #api: Api;
   readonly #context: CliContext;
   readonly #leftOut: BackupAccess[] = [];
+  readonly #printed: Set<string> = new Set();
 
   constructor(api: Api, context: CliContext) {
     this.#api = api;
@@ -121,7 +122,13 @@ class AccessRestore implements RestoredAccess {
     // A saved record was in force, so it returns even if a node would refuse it as a new one.
     const path = recordPath(saved.kind, saved.id, true);
     try {
-      await callAccess(this.#api, this.#context, { method: 'PUT', path, body });
+      const request = { method: 'PUT', path, body, isQuiet: true } as const;
+      const { warnings = [] } = await callAccess<{ warnings?: string[] }>(this.#api, this.#context, request);
+      // A region that lacks one record lacks all of them, which needs only one warning.
+      for (const warning of warnings) {
+        if (!this.#printed.has(warning)) this.#context.terminal.err(`Warning: ${visible(warning)}\n`);
+        this.#printed.add(warning);
+      }
     } catch (error) {
       if (error instanceof ApiError && error.status === 400) return error.message;
       throw error;

@@ -71,7 +71,17 @@ export function recordPath(kind: string, name: string, allowUnsafe = false): str
   return `${kind}s/${encodeURIComponent(name)}${allowUnsafe ? '?allowUnsafe=true' : ''}`;
 }
 
+/** The regions that have confirmed a change of access. A cluster of one region does not report them. */
+export interface Confirmed {
+  readonly confirmed?: readonly string[];
+}
+
+/** The node's warnings name the other regions. */
+export function confirmedLine({ confirmed }: Confirmed): string {
+  return confirmed === undefined ? '' : `confirmed by ${confirmed.join(', ')}\n`;
+}
+
 /** Calls the access API. `path` is relative to `/v1/access`. */
-export function callAccess<Body>(api: Api, context: CliContext, order: ApiRequest): Promise<Body> {
+export function callAccess<Body>(api: Api, context: CliContext, order: ApiRequest): Promise<Body & Confirmed> {
   return callApi(api, context, { ...order, path: `/v1/access${order.path === '' ? '' : `/${order.path}`}` });
 }

@@ -8,6 +8,7 @@ import {
   type HttpViolationsResponse,
   type ValueFormat,
 } from '@skerry/protocol';
+import { unconfirmedWarnings } from '@skerry/delivery-records';
 import { Command, Option } from 'commander';
 import { exitCode, type ExitCode } from '@skerry/processes';
 import type { Terminal } from '../../../shared/base/terminal.ts';
@@ -16,7 +17,7 @@ import { countOf, formatJson, formatTable, visible, type OutputFormat } from '..
 import { Spinner } from '../../../shared/output/spinner.ts';
 import { SchemaApi } from '../../shared/rules/schema-api.ts';
 import { inputName, readSchemaFile } from './schema-file.ts';
-import { confirmationOf, printWarnings, unconfirmedWarnings } from '../../shared/rules/confirmation.ts';
+import { confirmationOf, printWarnings } from '../../shared/rules/confirmation.ts';
 import {
   onRun,
   runInvocation,

@@ -1,4 +1,5 @@
 import type { ChangeRuleResponse } from '@skerry/client';
+import { unconfirmedWarnings } from '@skerry/delivery-records';
 import { exitCode, type ExitCode } from '@skerry/processes';
 import type { Terminal } from '../../../shared/base/terminal.ts';
 import { isTypedError } from '../../../shared/base/typed-error.ts';
@@ -40,14 +41,6 @@ export async function changeRule(invocation: Invocation, flags: DeadlineFlags, c
 
 export function printWarnings(terminal: Terminal, warnings: Iterable<string>): void {
   for (const warning of warnings) terminal.err(`Warning: ${visible(warning)}\n`);
-}
-
-export function unconfirmedWarnings(unconfirmed: readonly string[] | null): string[] {
-  if (unconfirmed?.length === 0) return [];
-  const others = unconfirmed === null ? 'any other region' : unconfirmed.join(', ');
-  return [
-    `not confirmed by ${others}. A region keeps its earlier rules until the change reaches it; see skerry region ls`,
-  ];
 }
 
 /** `unconfirmed` is null if the node does not list the regions. It does not wait for a region that is down. */
