@@ -113,10 +113,14 @@ async function expectRefusedWithoutOperate(region: Region, backup: string): Prom
   const created = await run(region, 'access token create writer --role writer -o json');
   const { token } = JSON.parse(created.out) as { readonly token: string };
   await run(region, `kv del m/${region.name}`);
-  const { code, out, err } = await run(region, 'backup restore - --mode merge --reuse-revisions', {
-    input: backup,
-    token,
-  });
+  const { code, out, err } = await run(
+    region,
+    'backup restore - --mode merge --expiring-keys restore --reuse-revisions',
+    {
+      input: backup,
+      token,
+    },
+  );
   expect([code, out]).toEqual([4, expect.stringMatching(/^restored 1 key; .*; 2 failed\n/)]);
   for (const key of ['m/set', 'm/doc']) expect(err).toMatch(new RegExp(`cannot restore ${key}: .*"operate"`));
   expect(await elementsIn(region)).toEqual([]);

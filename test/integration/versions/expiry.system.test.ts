@@ -31,7 +31,7 @@ test.each(fixtures)('the deadlines of %s are read from a data directory, a backu
   );
 
   for (const [command, file, summary] of [
-    ['backup restore --mode merge', 'backup.jsonl', 'restored 6 keys; 6 skipped (expired)'],
+    ['backup restore --mode merge --expiring-keys restore', 'backup.jsonl', 'restored 6 keys; 6 skipped (expired)'],
     ['kv import', 'export.jsonl', 'imported 6 keys'],
   ] as const) {
     await db.deletePrefix('live/');

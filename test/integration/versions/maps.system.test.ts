@@ -24,7 +24,7 @@ test.each(fixtures)('the maps of %s are read from a data directory, a backup and
   };
   await expectMaps();
   for (const [command, file] of [
-    ['backup restore --mode merge', 'backup.jsonl'],
+    ['backup restore --mode merge --expiring-keys restore', 'backup.jsonl'],
     ['kv import', 'export.jsonl'],
   ] as const) {
     await db.deletePrefix('', { all: true });

@@ -13,6 +13,7 @@ import {
 } from './delivery-records.ts';
 import { findAllNodes } from './all-nodes.ts';
 import { collectionPaths, saveAllNodes } from './collect.ts';
+import { askAboutExpiring, type ExpiringChoice } from './expiring-keys.ts';
 import { isEmpty, requireEmptyCluster } from './empty-cluster.ts';
 import { backupInput, rereadableInput } from './input.ts';
 import { mergeBackups } from './merge.ts';
@@ -25,7 +26,14 @@ import {
   type BackupKey,
   type BackupSchema,
 } from './read.ts';
-import { restore, type RestoreMode, type RestoreCounts, skipEarlierRevisions, restoreLockRegions } from './restore.ts';
+import {
+  restore,
+  type RestoreMode,
+  type RestoreOptions,
+  type RestoreCounts,
+  skipEarlierRevisions,
+  restoreLockRegions,
+} from './restore.ts';
 import { backupChunks } from './save.ts';
 import { gapsOf, localBackupChunks } from './save-local.ts';
 import { isTypedError } from '../../shared/base/typed-error.ts';
@@ -363,6 +371,7 @@ interface RestoreFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags, Bypa
   readonly allowIncomplete?: boolean;
   readonly reuseRevisions?: boolean;
   readonly withAccess?: boolean;
+  readonly expiringKeys?: ExpiringChoice;
   readonly yes?: boolean;
 }
 
@@ -386,6 +395,12 @@ function restoreCommand(context: CliContext): Command {
       '--with-access',
       'also restore missing roles, tokens, issuers and identity rules, including those deleted since the backup',
     )
+    .addOption(
+      new Option(
+        '--expiring-keys <choice>',
+        'what to do with missing keys that have a deadline, such as ended sessions (default: ask)',
+      ).choices(['restore', 'skip']),
+    )
     .option('--other-cluster', 'allow a backup from a different cluster')
     .option('--allow-incomplete', 'allow a local backup that lacks writes or partitions, or may have wrong values')
     .option(
@@ -404,6 +419,8 @@ Each value appears whole or not at all. Values that merges have grown beyond the
 that cannot be restored is named, and the command exits with code 4 after all other keys.
 
 Keys keep their deadlines. A saved value whose deadline has passed is skipped and counted, and a rewind deletes its key.
+Before it brings back other keys with a deadline in a cluster that has had data, the command asks, even with --yes.
+Without a terminal, it changes nothing unless you pass --expiring-keys.
 
 A restore that would violate the cluster's schemas, protections or freezes changes nothing. Missing apply records, schemas,
 protections and freezes are restored last, and existing ones are kept in every mode. The command names each record that
@@ -413,7 +430,7 @@ If all regions are lost, start them empty, and restore with --as new. If any reg
 region that joins it receives all data. See docs/backup.md.`,
     );
   groupOptions(withBypass(command), {
-    'Select what to restore:': ['--mode', '--as', '--prefix', '--with-access'],
+    'Select what to restore:': ['--mode', '--as', '--prefix', '--expiring-keys', '--with-access'],
     'Override a safety check:': [
       '--yes',
       '--other-cluster',
@@ -445,8 +462,11 @@ async function restoreFrom(
   const { terminal, output } = invocation;
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
-  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key }) => {
-    if (key.startsWith(prefix)) keys++;
+  let hasDeadlines = false;
+  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key, expiresAtMs }) => {
+    if (!key.startsWith(prefix)) return;
+    keys++;
+    hasDeadlines ||= expiresAtMs !== undefined;
   });
   // Reading a large backup takes long enough for the connection to move.
   requireHome(invocation);
@@ -479,6 +499,7 @@ async function restoreFrom(
   const writes = {
     call: { ...call, ...schemaOption(flags), ...bypassOption(flags) },
     hasSchemas: await hasSchemas(schemaApi),
+    decideExpiring: hasDeadlines ? expiringDecision(invocation, flags) : undefined,
   };
   const restored = await restore(input, invocation, { mode, prefix, isNew, keys, ...writes });
   const rules = lockRules.filter((rule) => rule.prefix.startsWith(prefix));
@@ -507,6 +528,14 @@ async function restoreFrom(
   return failed === 0 && restored.failed === undefined && accessResult.isComplete
     ? exitCode.valid
     : exitCode.incomplete;
+}
+
+function expiringDecision(
+  invocation: Invocation,
+  { as, expiringKeys }: RestoreFlags,
+): RestoreOptions['decideExpiring'] {
+  if (expiringKeys === 'skip') return async () => 'skip';
+  return expiringKeys === 'restore' || as === 'new' ? undefined : (keys) => askAboutExpiring(invocation, keys);
 }
 
 function modeOf({ mode, as }: RestoreFlags): RestoreMode {
@@ -599,12 +628,16 @@ function accessText(access: readonly BackupAccess[]): string {
     .join(', ');
 }
 
-function restoredText({ written, kept, deleted, held, expired, failed }: RestoreCounts, mode: RestoreMode): string {
+function restoredText(
+  { written, kept, deleted, held, expired, expiring, failed }: RestoreCounts,
+  mode: RestoreMode,
+): string {
   const others = [
     ...(kept === 0 ? [] : [`${kept} ${mode === 'merge' ? 'already existed' : 'unchanged'}`]),
     ...(deleted === 0 ? [] : [`${deleted} deleted (not in the backup${expired === 0 ? '' : ', or expired'})`]),
     ...(held === 0 ? [] : [`${held} skipped (attached to a lease)`]),
     ...(expired === 0 ? [] : [`${expired} skipped (expired)`]),
+    ...(expiring === undefined ? [] : [`${expiring} skipped (with a deadline)`]),
     ...(failed === undefined ? [] : [`${failed} failed`]),
   ];
   return `restored ${[countOf(written, 'key'), ...others].join('; ')}\n`;

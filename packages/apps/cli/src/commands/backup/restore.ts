@@ -15,6 +15,7 @@ import { countOf, visible } from '../../shared/output/format.ts';
 import { Spinner } from '../../shared/output/spinner.ts';
 import type { ExportedKey } from '../types/records.ts';
 import { batchesOf, writeTogether } from './batches.ts';
+import type { ExpiringChoice, ExpiringKeys } from './expiring-keys.ts';
 import { readBackup, type BackupInput, type BackupKey } from './read.ts';
 import { requireUncovered } from './rules.ts';
 import { requireValid, skipAdvice } from './violations.ts';
@@ -48,6 +49,8 @@ export interface RestoreOptions {
   readonly call: ApplyOptions;
   /** The cluster has schemas, so the values are validated before the first write. Default: false. */
   readonly hasSchemas?: boolean;
+  /** Called before the first write if keys with a deadline would return. Without it, they are restored. */
+  readonly decideExpiring?: ((keys: ExpiringKeys) => Promise<ExpiringChoice>) | undefined;
 }
 
 export interface RestoreCounts {
@@ -58,6 +61,8 @@ export interface RestoreCounts {
   held: number;
   /** Keys that were skipped because their saved deadline has passed. */
   expired: number;
+  /** Missing keys with a deadline that the operator chose to skip, if there are any. */
+  expiring?: number;
   /** Keys that a rewind deleted because the backup has no live value for them. Hidden values are not counted. */
   deleted: number;
   /** Keys that the cluster refused, if there are any. Each was named on standard error. */
@@ -73,6 +78,7 @@ type Present = Map<string, string | null>;
 const keysMax = 256;
 const bytesMax = 16 * 1_024 * 1_024;
 const pageLimit = 1_000;
+const examplesMax = 3;
 
 /**
  * Restores the keys of a backup. The caller must have verified the entire backup first, so that a truncated one changes
@@ -81,7 +87,7 @@ const pageLimit = 1_000;
 export async function restore(
   input: BackupInput,
   invocation: ClientInvocation & { readonly terminal: Terminal },
-  { mode, prefix, isNew, keys, call, hasSchemas = false }: RestoreOptions,
+  { mode, prefix, isNew, keys, call, hasSchemas = false, decideExpiring }: RestoreOptions,
 ): Promise<RestoreCounts> {
   const { db, terminal } = invocation;
   const restored: RestoreCounts = { written: 0, kept: 0, held: 0, expired: 0, deleted: 0 };
@@ -91,7 +97,9 @@ export async function restore(
   const failures = new Failures(terminal, spinner);
   const clock = await readClusterClock(db, call);
   let present: Present = new Map();
-  const fateOf = (key: BackupKey): Fate => restoreActionFor(key, { present, mode, clock });
+  let expiring: ExpiringChoice = decideExpiring === undefined ? 'restore' : 'skip';
+  const fateOf = (key: BackupKey): Fate => restoreActionFor(key, { present, mode, clock, expiring });
+  const count = (fate: Fate): void => void (restored[fate] = (restored[fate] ?? 0) + 1);
   let done = 0;
   async function* toValidate(): AsyncGenerator<BackupKey, void, undefined> {
     let read = 0;
@@ -104,7 +112,7 @@ export async function restore(
     const others = new Set(mode === 'rewind' ? present.keys() : []);
     for await (const key of keysOf(input, prefix)) {
       const fate = fateOf(key);
-      if (fate !== 'expired') others.delete(key.key);
+      if (!leavesAbsent(fate)) others.delete(key.key);
       if (fate === 'written') yield key.key;
     }
     yield* others;
@@ -112,23 +120,27 @@ export async function restore(
   async function* toWrite(): AsyncGenerator<BackupKey, void, undefined> {
     for await (const key of keysOf(input, prefix)) {
       const fate = fateOf(key);
-      if (fate !== 'expired') present.delete(key.key);
+      if (!leavesAbsent(fate)) present.delete(key.key);
       spinner.show(`Restoring: ${done++} of ${countOf(keys, 'key')}`);
       if (fate === 'written') yield key;
-      else restored[fate]++;
+      else count(fate);
     }
   }
   const write = async (batch: readonly BackupKey[]): Promise<void> => {
     const isWhole = batch.length > 1 && (await writeTogether(invocation, batch, context.call));
     const writeOne = mode === 'merge' ? addMissing : overwriteKey;
     for (const key of batch)
-      await failures.tolerate(
-        key.key,
-        async () => void restored[isWhole ? 'written' : await writeOne(invocation, key, context)]++,
+      await failures.tolerate(key.key, async () =>
+        count(isWhole ? 'written' : await writeOne(invocation, key, context)),
       );
   };
   try {
     present = await versionsBelow(invocation, { prefix, call, spinner });
+    if (decideExpiring !== undefined) {
+      const returning = await expiringKeysOf(keysOf(input, prefix), fateOf);
+      spinner.end();
+      if (returning.count > 0) expiring = await decideExpiring(returning);
+    }
     await requireUncovered(db, toChange, call);
     if (hasSchemas && call.skipSchema !== true) await requireValid(db, toValidate(), call);
     const pool = { limit: keysMax, bytesMax, bytesOf, signal };
@@ -141,15 +153,32 @@ export async function restore(
   return failures.count === 0 ? restored : { ...restored, failed: failures.count };
 }
 
-function restoreActionFor(
-  saved: BackupKey,
-  { present, mode, clock }: { readonly present: Present; readonly mode: RestoreMode; readonly clock: ClusterClock },
-): Fate {
+/** True if the key is to have no value, so that a rewind also deletes a hidden one. */
+function leavesAbsent(fate: Fate): boolean {
+  return fate === 'expired' || fate === 'expiring';
+}
+
+async function expiringKeysOf(keys: AsyncIterable<BackupKey>, fateOf: (key: BackupKey) => Fate): Promise<ExpiringKeys> {
+  const examples: string[] = [];
+  let count = 0;
+  for await (const key of keys) if (fateOf(key) === 'expiring' && count++ < examplesMax) examples.push(key.key);
+  return { count, examples };
+}
+
+interface Situation {
+  readonly present: Present;
+  readonly mode: RestoreMode;
+  readonly clock: ClusterClock;
+  readonly expiring: ExpiringChoice;
+}
+
+function restoreActionFor(saved: BackupKey, { present, mode, clock, expiring }: Situation): Fate {
   const { key, stored, lease, expiresAtMs } = saved;
   if (lease !== null || lockKeySkipReason(key) !== null) return 'held';
   const there = present.get(key) ?? null;
   if (there !== null && mode === 'merge') return 'kept';
   if (clock.hasPassed(expiresAtMs)) return 'expired';
+  if (expiresAtMs !== undefined && there === null && expiring === 'skip') return 'expiring';
   // A value that merges can receive changes from other regions without a new version.
   return stored.type === 'register' && there === stateText(saved) ? 'kept' : 'written';
 }
