@@ -47,13 +47,13 @@ async function markAfter(key: string): Promise<string> {
 }
 
 describe('the command line', () => {
-  test('describes encrypted files in tables and diffs, and returns their values in JSON', async () => {
+  test('describes encrypted files in tables and diffs, and returns their values in JSON if asked', async () => {
     const key = 'vault/db.sops.yaml';
     const values = ['password: hunter2', sopsFile(['old'], ['age1alice']), sopsFile(['new'], ['age1alice'])];
     await run('kv set vault/db.yaml hunter2');
     for (const value of values) await run(`kv set ${key}`, value);
     await run('kv del vault/db.yaml');
-    const entries = await historyOf(key);
+    const entries = await historyOf(`${key} --show-secrets`);
     expect(entries.map(({ value }) => value)).toEqual(values.toReversed());
     const first = entries.at(-1)?.revision;
     for (const [line, expected] of [
@@ -62,6 +62,7 @@ describe('the command line', () => {
       [`kv rollback ${key} --dry-run`, /-field new\n\+field old/],
       [`kv rollback ${key} --dry-run --show-secrets --revision ${first}`, /The new value is not encrypted with SOPS/],
       [`kv diff vault/ --prefix --revision ${first}`, /vault\/db.yaml \(now, absent\)\nSecret values differ/],
+      [`kv history ${key} -o json`, /"hidden":true/],
       [`kv swap ${key} other next`, /The value is hidden/],
     ] as const) {
       const { out, err } = await run(line);

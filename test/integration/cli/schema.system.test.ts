@@ -118,7 +118,9 @@ test.each(['history', 'diff --since 1', 'rollback --to 1 --dry-run'])(
     const { out } = await run(line);
     expect(out).toMatch(/^(?=.*visible)(?=.*vault\/secret\/db)(?=.*--show-secrets)/s);
     expect(out).not.toContain('hunter2');
-    for (const flags of ['--show-secrets', '-o json']) expect((await run(`${line} ${flags}`)).out).toContain('hunter2');
+    expect((await run(`${line} -o json`)).out).toMatch(/^(?=.*visible)(?=.*"hidden":true)(?!.*hunter2)/s);
+    for (const format of ['table', 'json'])
+      expect((await run(`${line} --show-secrets -o ${format}`)).out).toContain('hunter2');
   },
 );
 

@@ -115,7 +115,7 @@ class Applications {
 
   async #run(key: string, signal: AbortSignal): Promise<Claim> {
     const home = this.home.name;
-    const line = `kv swap ${key} ${home} --absent --home ${home} --timeout ${claimMsMax} -o json`;
+    const line = `kv swap ${key} ${home} --absent --home ${home} --timeout ${claimMsMax} --show-secrets -o json`;
     const { code, out, err } = await skerry(this.#urls.join(), line.split(' '));
     // A command gives up connecting after five seconds, and has sent nothing then.
     if (err.includes('NO_ENDPOINT') && !signal.aborted) return this.#run(key, signal);

@@ -4,6 +4,7 @@ import { CliError, exitCode } from '@skerry/processes';
 import { checkConvergence, type DifferingKey, type Verdict } from './convergence.ts';
 import { countOf, formatJson, formatTable, shorten, visible } from '../../shared/output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError } from '../../shared/output/shown.ts';
+import { hiddenKeys, hiddenText, withShowSecrets } from '../../shared/history/secrets.ts';
 import { explainingWait } from '../../shared/base/wait-notice.ts';
 import { Spinner } from '../../shared/output/spinner.ts';
 import {
@@ -18,6 +19,7 @@ import {
 import type { ConnectionFlags } from '../../shared/invocation/settings.ts';
 
 interface ConvergenceFlags extends ConnectionFlags {
+  readonly showSecrets?: boolean;
   readonly region?: readonly string[];
   readonly allRegions?: boolean;
   readonly prefix?: string;
@@ -26,7 +28,7 @@ interface ConvergenceFlags extends ConnectionFlags {
 }
 
 export function convergenceCommand(context: CliContext): Command {
-  const command = withConnection(new Command('convergence'))
+  const command = withShowSecrets(withConnection(new Command('convergence')))
     .description(
       'compare every key on all nodes of all regions; exit code 1 if they do not converge before the timeout',
     )
@@ -69,13 +71,17 @@ Example:
     } finally {
       spinner.end();
     }
-    if (output === 'json') terminal.out(formatJson(await verdictJson(verdict)));
-    else await printVerdict(invocation, verdict);
+    const values = verdict.differing.flatMap(({ key, views }) =>
+      views.map(({ entry }) => ({ key, to: entry?.value ?? null })),
+    );
+    const hidden = await hiddenKeys(invocation, flags, values);
+    if (output === 'json') terminal.out(formatJson(await verdictJson(verdict, hidden)));
+    else await printVerdict(invocation, verdict, hidden);
     return verdict.isEqual ? exitCode.valid : exitCode.failure;
   });
 }
 
-async function printVerdict({ terminal }: Invocation, verdict: Verdict): Promise<void> {
+async function printVerdict({ terminal }: Invocation, verdict: Verdict, hidden: ReadonlySet<string>): Promise<void> {
   const { nodes, keyCount, differing, differingCount, missing, pending, evicted } = verdict;
   if (differing.length > 0) {
     const rows = [];
@@ -83,7 +89,7 @@ async function printVerdict({ terminal }: Invocation, verdict: Verdict): Promise
       for (const [view, ...others] of groupsOf(views)) {
         if (view === undefined) continue;
         const names = [view, ...others].map(({ node }) => node).join(', ');
-        rows.push({ key, names, version: view.entry?.version ?? null, text: await valueText(view) });
+        rows.push({ key, names, version: view.entry?.version ?? null, text: await valueText(view, hidden.has(key)) });
       }
     }
     terminal.out(
@@ -124,12 +130,13 @@ function groupsOf(views: readonly NodeView[]): NodeView[][] {
 
 const previewLengthMax = 60;
 
-async function valueText({ entry }: NodeView): Promise<string> {
+async function valueText({ entry }: NodeView, isHidden: boolean): Promise<string> {
   const shown = entry === null ? null : shownOf(entry);
-  return shown === null ? '(no key)' : shorten(await shownTextOrError(shown), previewLengthMax);
+  if (shown === null) return '(no key)';
+  return isHidden ? hiddenText : shorten(await shownTextOrError(shown), previewLengthMax);
 }
 
-async function verdictJson(verdict: Verdict): Promise<object> {
+async function verdictJson(verdict: Verdict, hidden: ReadonlySet<string>): Promise<object> {
   const { isEqual, nodes, keyCount, differing, differingCount, missing, pending, evicted } = verdict;
   const told = [];
   for (const { key, views } of differing) {
@@ -140,7 +147,7 @@ async function verdictJson(verdict: Verdict): Promise<object> {
         region,
         node,
         version: entry?.version ?? null,
-        value: shown === null ? null : await shownJsonOrError(shown),
+        ...(shown !== null && hidden.has(key) ? { hidden: true } : { value: await shownJsonOrError(shown) }),
       });
     }
     told.push({ key, values });

@@ -6,7 +6,9 @@ import type { CallOptions } from '../../shared/cluster/call-options.ts';
 import { pause } from '../../shared/base/pause.ts';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import type { ConflictRecord } from '../../shared/cluster/results.ts';
-import { changeText, explainConflict, ruleText, valueText } from './explanation.ts';
+import { changeText, explainConflict, ruleText, valueText, type ShownRecord } from './explanation.ts';
+import { markingSecrets, registerBytes } from './secret-records.ts';
+import { hiddenKeys, withShowSecrets, type SecretFlags } from '../../shared/history/secrets.ts';
 import { LedgerFollower, ledgerOf, newestOf, recordOf } from './ledger.ts';
 import { restorationOf, restore } from './restore.ts';
 import { lockKeySkipReason } from '../../shared/files/lock-keys.ts';
@@ -52,20 +54,21 @@ Examples:
 }
 
 function listCommand(context: CliContext): Command {
-  const command = withDeadline(withConnection(new Command('ls')))
+  const command = withShowSecrets(withDeadline(withConnection(new Command('ls'))))
     .description('list discarded writes and the writes that won, newest first')
     .argument('[prefix]', 'key prefix (default: all keys)')
     .option('--prefix <prefix>', 'alternative to the prefix argument')
     .option('--limit <count>', 'maximum number of conflicts to list', parseCount, 1_000);
-  return onLongInvocation<CallFlags & { limit: number; prefix?: string }>(
+  return onLongInvocation<CallFlags & SecretFlags & { limit: number; prefix?: string }>(
     context,
     command,
     async (invocation, flags, [prefix]) => {
       const { terminal, output } = invocation;
-      const records = firstOf(
+      const found = firstOf(
         ledgerOf(invocation, prefix ?? flags.prefix ?? '', callOptions(flags, terminal)),
         flags.limit,
       );
+      const records = markingSecrets(invocation, flags, found);
       const parts = output === 'json' ? jsonParts(records, conflictJson) : tableParts(rowsOf(records), columns);
       await printListing(terminal, parts);
       return exitCode.valid;
@@ -89,45 +92,47 @@ const columns: readonly Column<Row>[] = [
   { heading: 'REGION', cell: ({ winnerRegion }) => winnerRegion },
 ];
 
-async function* rowsOf(records: AsyncIterable<ConflictRecord>): AsyncGenerator<Row> {
+async function* rowsOf(records: AsyncIterable<ShownRecord>): AsyncGenerator<Row> {
   for await (const record of records) {
     const { id, timeMs, key, reason, loserRegion, winnerRegion } = record;
-    const texts = { lost: await loserPreview(record), won: await preview(key, record.winner) };
+    const texts = { lost: await loserPreview(record), won: await preview(record, record.winner) };
     yield { id, timeMs, key: safeguardLabel(key) ?? key, reason, loserRegion, winnerRegion, ...texts };
   }
 }
 
 function explainCommand(context: CliContext): Command {
-  const command = withDeadline(withConnection(new Command('explain')))
+  const command = withShowSecrets(withDeadline(withConnection(new Command('explain'))))
     .description('show each discarded write of a key, the write that won, and why; exit code 2 if there is none')
     .argument('<key>');
-  return onLongInvocation<CallFlags>(context, command, async (invocation, flags, [key = '']) => {
+  return onLongInvocation<CallFlags & SecretFlags>(context, command, async (invocation, flags, [key = '']) => {
     const { terminal, output } = invocation;
     const options = callOptions(flags, terminal);
-    const records: ConflictRecord[] = [];
+    const records: ShownRecord[] = [];
     const mayBeRule = /^(?:protection|freeze|schemas?):/.test(key);
-    for await (const record of ledgerOf(invocation, mayBeRule ? '' : key, options))
+    for await (const record of markingSecrets(invocation, flags, ledgerOf(invocation, mayBeRule ? '' : key, options)))
       if ((safeguardLabel(record.key) ?? record.key) === key) records.push(record);
     records.reverse();
     const isRule = records.some((record) => record.key !== key);
     const now = isRule ? null : await presentValue(invocation, key, options);
+    const isHidden = now !== null && (await hiddenKeys(invocation, flags, [{ key, to: registerBytes(now) }])).has(key);
+    const subject = { key, ...(isHidden && ({ hidden: true } as const)) };
     if (output === 'json') {
       const losers = [];
       for (const record of records)
         losers.push({ ...(await conflictJson(record)), story: await explainConflict(record) });
       terminal.out(
-        formatJson({ key, losers, ...(!isRule && { now: now === null ? null : await shownJsonOrError(now) }) }),
+        formatJson({ ...subject, losers, ...(!isRule && !isHidden && { now: await shownJsonOrError(now) }) }),
       );
     } else if (records.length === 0) terminal.err(`the conflict ledger has no discarded write for ${visible(key)}\n`);
     else {
       for (const record of records) terminal.out(await storyText(record));
-      if (!isRule) terminal.out(`Now: ${now === null ? 'the key does not exist' : await valueText(key, now)}\n`);
+      if (!isRule) terminal.out(`Now: ${now === null ? 'the key does not exist' : await valueText(subject, now)}\n`);
     }
     return records.length === 0 ? exitCode.refused : exitCode.valid;
   });
 }
 
-async function storyText(record: ConflictRecord): Promise<string> {
+async function storyText(record: ShownRecord): Promise<string> {
   const { lost, to, why } = await explainConflict(record);
   return `${record.id}, recorded ${new Date(record.timeMs).toISOString()}:\n  lost: ${lost}\n  to:   ${to}\n  why:  ${why}\n`;
 }
@@ -142,7 +147,7 @@ async function presentValue({ db, checkOrigin }: Invocation, key: string, option
 }
 
 function restoreCommand(context: CliContext): Command {
-  const command = withSkipSchema(withWriteFlags(withDeadline(withConnection(new Command('restore')))))
+  const command = withShowSecrets(withSkipSchema(withWriteFlags(withDeadline(withConnection(new Command('restore'))))))
     .description('apply a discarded write again as a new write; exit code 2 if it cannot be restored')
     .argument('<id>', 'conflict ID from skerry conflicts ls, or a key to restore its most recent conflict')
     .option('--as <key>', 'write to this key instead of the original key')
@@ -155,7 +160,7 @@ change is merged.
 A value returns with its deadline, unless that has passed. A change to an existing value never makes it expire earlier.
 A field of a map, or a value that a full multi-value register has dropped, returns only while its key exists.`,
     );
-  return onLongInvocation<WriteFlags & { as?: string }>(
+  return onLongInvocation<WriteFlags & SecretFlags & { as?: string }>(
     context,
     command,
     directWrite(async (invocation, flags, [which = '']) => {
@@ -199,8 +204,10 @@ A field of a map, or a value that a full multi-value register has dropped, retur
         terminal.out(formatJson({ id, key, ...rest }));
       } else if (failed !== null) terminal.err(`${failed.text}\n`);
       else {
+        const hidden = await hiddenKeys(invocation, flags, [record, { key }]);
+        const subject = { key: record.key, ...(hidden.size > 0 && ({ hidden: true } as const)) };
         const what =
-          record.loser === null ? '(deleted)' : (changeText(record) ?? (await valueText(record.key, record.loser)));
+          record.loser === null ? '(deleted)' : (changeText(record) ?? (await valueText(subject, record.loser)));
         terminal.out(`restored\t${visible(key)}\t${what}\n`);
       }
       return failed?.code ?? exitCode.valid;
@@ -230,13 +237,13 @@ function explainRestoreError(
 }
 
 function watchCommand(context: CliContext): Command {
-  const command = withConnection(new Command('watch'))
+  const command = withShowSecrets(withConnection(new Command('watch')))
     .description('print each newly discarded write until interrupted')
     .argument('[prefix]', 'key prefix (default: all keys)')
     .option('--from-start', 'print the existing conflicts first')
     .option('--interval <ms>', 'polling interval in milliseconds', parseDelay, 1_000)
     .option('--count <count>', 'exit after this many conflicts', parseCount);
-  type WatchFlags = ConnectionFlags & { fromStart?: boolean; interval: number; count?: number };
+  type WatchFlags = ConnectionFlags & SecretFlags & { fromStart?: boolean; interval: number; count?: number };
   return onLongInvocation<WatchFlags>(context, command, async (invocation, flags, [prefix = '']) => {
     const { db, terminal } = invocation;
     const options = { ...unlimitedWait, signal: terminal.interrupted };
@@ -248,7 +255,8 @@ function watchCommand(context: CliContext): Command {
         const { records, movedTo } = await follower.take(options);
         if (movedTo !== null)
           terminal.err(`switched to the conflict ledger of ${movedTo}; showing new conflicts only\n`);
-        for (const record of records.slice(0, left)) await printLine(invocation, record);
+        for await (const record of markingSecrets(invocation, flags, records.slice(0, left)))
+          await printLine(invocation, record);
         left -= records.length;
         if (left > 0) await pause(db.runtime, flags.interval, terminal.interrupted);
       }
@@ -259,35 +267,35 @@ function watchCommand(context: CliContext): Command {
   });
 }
 
-async function printLine({ terminal, output }: Invocation, record: ConflictRecord): Promise<void> {
+async function printLine({ terminal, output }: Invocation, record: ShownRecord): Promise<void> {
   if (output === 'json') {
     terminal.out(formatJson(await conflictJson(record)));
     return;
   }
   const { id, key, reason, loserRegion, winner, winnerRegion } = record;
-  const sides = `${await loserPreview(record)} (${loserRegion ?? '-'})\tto ${await preview(key, winner)} (${winnerRegion ?? '-'})`;
+  const sides = `${await loserPreview(record)} (${loserRegion ?? '-'})\tto ${await preview(record, winner)} (${winnerRegion ?? '-'})`;
   terminal.out(`${id}\t${visible(safeguardLabel(key) ?? key)}\t${reason}\t${sides}\n`);
 }
 
 const previewLengthMax = 40;
 
-async function loserPreview(record: ConflictRecord): Promise<string> {
-  return changeText(record) ?? preview(record.key, record.loser);
+async function loserPreview(record: ShownRecord): Promise<string> {
+  return changeText(record) ?? preview(record, record.loser);
 }
 
-async function preview(key: string, shown: Shown | null): Promise<string> {
+async function preview(record: ShownRecord, shown: Shown | null): Promise<string> {
   if (shown === null) return '(no key)';
   // Two versions of a rule usually differ at the end of their text.
-  return ruleText(key, shown) ?? shorten(await valueText(key, shown), previewLengthMax);
+  return ruleText(record.key, shown) ?? shorten(await valueText(record, shown), previewLengthMax);
 }
 
-async function conflictJson(entry: ConflictRecord): Promise<object> {
+async function conflictJson(entry: ShownRecord): Promise<object> {
   const { loser, winner, ...rest } = entry;
   const rule = safeguardLabel(entry.key);
   return {
     ...rest,
     ...(rule !== null && { rule }),
-    loser: await shownJsonOrError(loser),
-    winner: await shownJsonOrError(winner),
+    ...((loser === null || entry.hidden !== true) && { loser: await shownJsonOrError(loser) }),
+    ...((winner === null || entry.hidden !== true) && { winner: await shownJsonOrError(winner) }),
   };
 }

@@ -1,8 +1,14 @@
 import { safeguardLabel, safeguardValueText } from '@skerry/delivery-records';
 import type { ConflictRecord } from '../../shared/cluster/results.ts';
 import { encryptedValueText } from '../../shared/output/encrypted-values.ts';
+import { hiddenText } from '../../shared/history/secrets.ts';
 import { visible } from '../../shared/output/format.ts';
 import { shownTextOrError, type Shown } from '../../shared/output/shown.ts';
+
+/** `hidden` is set if the key's values are secret. */
+export type ShownRecord = ConflictRecord & { readonly hidden?: true };
+
+type Subject = Pick<ShownRecord, 'key' | 'hidden'>;
 
 /** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */
 export interface ConflictExplanation {
@@ -11,7 +17,7 @@ export interface ConflictExplanation {
   readonly why: string;
 }
 
-export async function explainConflict(record: ConflictRecord): Promise<ConflictExplanation> {
+export async function explainConflict(record: ShownRecord): Promise<ConflictExplanation> {
   const { loserRegion, loserStamp, loserVersion, winnerRegion, winnerStamp, winnerVersion } = record;
   return {
     lost: `${await loserText(record)}, ${written(loserStamp?.wallMs, loserRegion)} (version ${loserVersion})`,
@@ -34,8 +40,8 @@ export function changeText({ loser, reason }: ConflictRecord): string | null {
 }
 
 /** A value in one line, with control characters escaped. An encrypted file is described instead. */
-export async function valueText(key: string, shown: Shown): Promise<string> {
-  return ruleText(key, shown) ?? encryptedText(key, shown) ?? shownTextOrError(shown);
+export async function valueText(subject: Subject, shown: Shown): Promise<string> {
+  return ruleText(subject.key, shown) ?? concealedText(subject, shown) ?? shownTextOrError(shown);
 }
 
 /** Describes the value if the key is that of a protection, a freeze or a schema. */
@@ -44,28 +50,30 @@ export function ruleText(key: string, shown: Shown): string | null {
   return isRule ? visible(safeguardValueText(key, shown.value)) : null;
 }
 
-function encryptedText(key: string, shown: Shown): string | null {
+function concealedText({ key, hidden }: Subject, shown: Shown): string | null {
   const text = shown.type === 'register' ? encryptedValueText(key, shown.value) : null;
-  return text === null ? null : `(${text})`;
+  if (text !== null) return `(${text})`;
+  return hidden === true ? hiddenText : null;
 }
 
-async function loserText(record: ConflictRecord): Promise<string> {
-  const { key, loser } = record;
+async function loserText(record: ShownRecord): Promise<string> {
+  const { loser } = record;
   if (loser === null) return 'a delete';
-  return changeText(record) ?? sideText(key, loser);
+  return changeText(record) ?? sideText(record, loser);
 }
 
 /** The ledger has no winning value if the winner is a document or a delete, or if there is no winner. */
-async function winnerText({ key, reason, winner, winnerRegion }: ConflictRecord): Promise<string> {
-  if (winner !== null) return sideText(key, winner);
+async function winnerText(record: ShownRecord): Promise<string> {
+  const { reason, winner, winnerRegion } = record;
+  if (winner !== null) return sideText(record, winner);
   if (reason === 'otherType' || winnerRegion === null) return "the key's value at that time";
   return 'a delete';
 }
 
-async function sideText(key: string, shown: Shown): Promise<string> {
-  const rule = ruleText(key, shown);
+async function sideText(subject: Subject, shown: Shown): Promise<string> {
+  const rule = ruleText(subject.key, shown);
   if (rule !== null) return rule;
-  return `the ${typeNames[shown.type]} ${encryptedText(key, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
+  return `the ${typeNames[shown.type]} ${concealedText(subject, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
 }
 
 function quoted(shown: Shown, text: string): string {

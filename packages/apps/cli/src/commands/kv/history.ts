@@ -2,11 +2,16 @@ import { isSameValue } from '@skerry/protocol';
 import type { Change, HistoryPage } from '@skerry/client';
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
-import { differenceJson } from '../../shared/history/difference-json.ts';
 import { reportIfHomeIsDown } from '../../shared/history/home.ts';
 import { noHistoryText, requireHistory } from './missing.ts';
 import { parsePoint, parseTime, pointText, type Point } from '../../shared/history/point.ts';
-import { hiddenKeys, printPatches, withShowSecrets, type SecretFlags } from './secrets.ts';
+import {
+  differencesJson,
+  hiddenKeys,
+  printPatches,
+  withShowSecrets,
+  type SecretFlags,
+} from '../../shared/history/secrets.ts';
 import { expiryColumn, expiryJson } from '../../shared/output/expiry.ts';
 import { formatJson, jsonValue, shorten, visible, type Column } from '../../shared/output/format.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../../shared/output/listing.ts';
@@ -120,7 +125,11 @@ async function* changesOf(
     const entries = page.entries.filter(({ time }) => flags.since === undefined || time >= flags.since);
     seen.count += entries.length;
     seen.hasConflicts ||= page.conflicts;
-    const hidden = await hiddenKeys(invocation, flags, entries);
+    const hidden = await hiddenKeys(
+      invocation,
+      flags,
+      entries.map((entry) => ({ key: entry.key, to: entry.value ?? null })),
+    );
     for (const entry of entries) yield { ...entry, isHidden: hidden.has(entry.key) };
     before = entries.length < page.entries.length ? null : page.next;
   } while (before !== null);
@@ -149,7 +158,7 @@ function changeJson(change: Row, revisionRegion: string): object {
     author,
     message,
     key,
-    ...(value !== undefined && jsonValue(value)),
+    ...(value != null && change.isHidden === true ? { hidden: true } : value !== undefined && jsonValue(value)),
     ...expiryJson(change),
     deleted,
     purged,
@@ -193,7 +202,7 @@ Examples:
       }),
     );
     if (changes.length === 0 && flags.prefix !== true) await requireHistory(invocation, flags, key);
-    if (output === 'json') terminal.out(formatJson(changes.map(differenceJson)));
+    if (output === 'json') terminal.out(formatJson(await differencesJson(invocation, flags, changes)));
     else if (changes.length === 0) terminal.err(`no differences since ${pointText(point)}\n`);
     else await printPatches(invocation, flags, { changes, from: pointText(point), to: 'now' });
     return exitCode.valid;

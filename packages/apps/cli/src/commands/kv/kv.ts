@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { withShowSecrets, type SecretFlags } from '../../shared/history/secrets.ts';
 import { CliError, exitCode } from '@skerry/processes';
 import type { Regions } from '../../shared/cluster/call-options.ts';
 import { reportIfHomeIsDown } from '../../shared/history/home.ts';
@@ -157,7 +158,9 @@ Examples:
 
 function swapCommand(context: CliContext): Command {
   const command = withSkipSchema(
-    withMessage(withBypass(withScope(withWaitRegions(withDeadline(withConnection(new Command('swap'))))))),
+    withMessage(
+      withBypass(withScope(withWaitRegions(withDeadline(withShowSecrets(withConnection(new Command('swap'))))))),
+    ),
   )
     .description('compare and swap: set a key only if it has the expected value; exit code 2 if it does not')
     .argument('<key>')
@@ -188,6 +191,7 @@ Examples:
       MessageFlags &
       SchemaFlags &
       ExpiryFlags &
+      SecretFlags &
       BypassFlags & { if?: string; absent?: boolean; delete?: boolean }
   >(
     context,
@@ -222,7 +226,11 @@ Examples:
         });
         const isGlobal = isGlobalCondition(invocation.db, flags);
         invocation.checkOrigin(isGlobal ? { ...result, region: null } : result);
-        const code = await printSwap(invocation, result, { key, expected: oldValue });
+        const code = await printSwap(invocation, result, {
+          key,
+          expected: oldValue,
+          showSecrets: flags.showSecrets === true,
+        });
         if (isGlobal) await explainGlobalTimeout(invocation, result);
         return code;
       },

@@ -3,11 +3,10 @@ import { Command, Option } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { isTypedError } from '../../shared/base/typed-error.ts';
 import { isYes, type Terminal } from '../../shared/base/terminal.ts';
-import { differenceJson } from '../../shared/history/difference-json.ts';
 import { reportIfHomeIsDown } from '../../shared/history/home.ts';
 import { requireHistory } from './missing.ts';
 import { parsePoint, pointText, type Point } from '../../shared/history/point.ts';
-import { printPatches, withShowSecrets, type SecretFlags } from './secrets.ts';
+import { differencesJson, printPatches, withShowSecrets, type SecretFlags } from '../../shared/history/secrets.ts';
 import { countOf, formatJson, visible } from '../../shared/output/format.ts';
 import {
   bypassOption,
@@ -207,7 +206,8 @@ async function printRollback(
         : describeFailure({ ...result, outcome, version: null });
   if (output !== 'json')
     for (const { key, reason } of skipped) terminal.err(`skipped ${visible(key)}: ${skipReasons[reason]}\n`);
-  if (output === 'json') terminal.out(formatJson({ ...result, changes: changes.map(differenceJson) }));
+  if (output === 'json')
+    terminal.out(formatJson({ ...result, changes: await differencesJson(invocation, flags, changes) }));
   else if (failed !== null)
     terminal.err(`${failed.text}${applied === 0 ? '' : `. Rolled back ${applied} of ${keys}`}\n`);
   else if (changes.length === 0 && skipped.length > 0)
@@ -225,16 +225,15 @@ async function printRollback(
 export function purgeCommand(context: CliContext): Command {
   const command = withWaitRegions(withDeadline(withConnection(new Command('purge'))))
     .description(
-      "remove a key's old values from the history and rollout records of all regions; the current value stays",
+      "remove a key's old values from the history, conflict ledger and rollout records of all regions; the current value stays",
     )
     .argument('<key>')
     .addHelpText(
       'after',
       `
 Use this for a secret that was stored by mistake. Overwrite or delete the key first, and rotate the secret: logs, backups
-and free disk pages can still hold a copy (see docs/history.md). A write that lost a merge stays in the conflict ledger,
-where skerry conflicts ls shows it until it expires. A purge cannot be undone. It aborts an open rollout that would
-give the key another value, and a rollout that replaced a purged value can no longer be undone.
+and free disk pages can still hold a copy (see docs/history.md). A purge cannot be undone. It aborts an open rollout that
+would give the key another value, and a rollout that replaced a purged value can no longer be undone.
 
 Example:
   skerry kv del app/password
@@ -263,7 +262,7 @@ Example:
       terminal.err('The purge may be incomplete. Run the command again until it succeeds\n');
     if (result.conflicts === true)
       terminal.err(
-        `Warning: the conflict ledger keeps writes to this key until they expire. To list them, run: skerry conflicts ls ${visible(key)}\n`,
+        `Warning: the conflict ledger still has writes to this key, because they are newer or the upgrade is not finalized. To list them, run: skerry conflicts ls ${visible(key)}\n`,
       );
     if (failed === null && result.version !== null)
       terminal.err('The current value was kept. If it is the secret, overwrite or delete the key, then purge again\n');

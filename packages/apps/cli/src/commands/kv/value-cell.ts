@@ -1,4 +1,5 @@
 import type { Change } from '@skerry/client';
+import { hiddenText } from '../../shared/history/secrets.ts';
 import { encryptedValueText } from '../../shared/output/encrypted-values.ts';
 import { removalText } from '../../shared/output/expiry.ts';
 import { jsonValue, shorten } from '../../shared/output/format.ts';
@@ -10,7 +11,7 @@ export function valueCell({ key, value, purged, expired }: Change<Uint8Array>, i
   if (value == null) return purged ? '(purged)' : removalText({ expired });
   const encrypted = encryptedValueText(key, value);
   if (encrypted !== null) return `(${encrypted})`;
-  if (isHidden) return '(secret; use --show-secrets)';
+  if (isHidden) return hiddenText;
   const json = jsonValue(value);
   return 'value' in json ? shorten(json.value ?? '', lengthMax) : `(${value.length} bytes, not text)`;
 }

@@ -65,7 +65,9 @@ export function resolveCommand(context: CliContext): Command {
   return onInvocation<CallFlags>(context, command, async (invocation, flags, [ticket = '']) => {
     const result = await resolveTicket(invocation.db, parseHandle(ticket), callOptions(flags, invocation.terminal));
     if (result.succeeded === false) invocation.terminal.err('The transaction ran else, and not then.\n');
-    if (result.outcome !== 'notApplied' || invocation.output === 'json') return printWrite(invocation, result);
+    // A ticket does not name its key, so any value may be secret.
+    if (result.outcome !== 'notApplied' || invocation.output === 'json')
+      return printWrite(invocation, result, result.value !== null);
     // This call has not timed out. Scripts still get the exit code that the write would have had.
     invocation.terminal.err(`${notAppliedText}\n`);
     return exitCode.timeout;

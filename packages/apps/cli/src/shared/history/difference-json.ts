@@ -2,20 +2,16 @@ import { utf8Decode } from '@skerry/base';
 import type { Difference } from '@skerry/client';
 import { deadlineChange } from '@skerry/protocol';
 
-/** A value that is not UTF-8 is in `fromBase64` or `toBase64`. Null means that the key does not exist. */
-export function differenceJson({
-  key,
-  from,
-  to,
-  purged,
-  otherType,
-  fromExpiresAtMs,
-  toExpiresAtMs,
-}: Difference<Uint8Array>): object {
+/** A value that is not UTF-8 is in `fromBase64` or `toBase64`. Null means that the key does not exist. A hidden value is left out. */
+export function differenceJson(
+  { key, from, to, purged, otherType, fromExpiresAtMs, toExpiresAtMs }: Difference<Uint8Array>,
+  isHidden = false,
+): object {
   return {
     key,
-    ...valueJson('from', from),
-    ...valueJson('to', to),
+    ...((from === null || !isHidden) && valueJson('from', from)),
+    ...((to === null || !isHidden) && valueJson('to', to)),
+    ...(isHidden && { hidden: true }),
     ...deadlineChange(fromExpiresAtMs, toExpiresAtMs),
     ...(purged && { purged }),
     ...(otherType && { otherType }),

@@ -36,9 +36,11 @@ function nextStep({ ticket, receipt }: Answered): string {
   return receipt === undefined ? 'Retry the write' : `To get the outcome, run: skerry receipt wait ${receipt}`;
 }
 
-/** Prints the response to a write: one line, or the full response as JSON. */
-export function printWrite(invocation: Invocation, result: KeyResult): ExitCode {
-  return printWriteResult(invocation, result, { json: jsonResponse(result), more: '' });
+/** Prints the response to a write: one line, or the full response as JSON. `isHidden` leaves out the value that a refusal has found. */
+export function printWrite(invocation: Invocation, result: KeyResult, isHidden = false): ExitCode {
+  const { value: _, ...rest } = result;
+  const json = isHidden ? { ...rest, hidden: true } : jsonResponse(result);
+  return printWriteResult(invocation, result, { json, more: '' });
 }
 
 /**
@@ -48,11 +50,16 @@ export function printWrite(invocation: Invocation, result: KeyResult): ExitCode 
 export async function printSwap(
   invocation: Invocation,
   result: KeyResult,
-  { key, expected }: { readonly key: string; readonly expected: Uint8Array | null },
+  {
+    key,
+    expected,
+    showSecrets,
+  }: { readonly key: string; readonly expected: Uint8Array | null; readonly showSecrets: boolean },
 ): Promise<ExitCode> {
-  const code = printWrite(invocation, result);
-  if (result.outcome !== 'refused' || invocation.output === 'json') return code;
-  const isHidden = result.value !== null && (await mayBeSecret(invocation, key));
+  const isRefused = result.outcome === 'refused';
+  const isHidden = isRefused && result.value !== null && !showSecrets && (await mayBeSecret(invocation, key));
+  const code = printWrite(invocation, result, isHidden);
+  if (!isRefused || invocation.output === 'json') return code;
   invocation.terminal.err(`${isHidden ? 'The value is hidden; see skerry kv get.' : difference(result.value, expected)}
 `);
   return code;
