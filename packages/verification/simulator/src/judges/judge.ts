@@ -236,7 +236,11 @@ function pendingShown(journal: Journal, committed: readonly Committed[]): (entry
 }
 
 /** Builds a region's history: the calls of its clients, and the writes that arrived from other regions. */
-export function historyIn(world: World, journal: Journal, system: Pick<System, 'worlds' | 'evicted'>): History {
+export function historyIn(
+  world: World,
+  journal: Journal,
+  system: Pick<System, 'worlds' | 'evicted' | 'plan'>,
+): History {
   const history = journal.history(
     (entry) => (isOfFirstLife(entry, world) ? entry.process : null),
     ({ label }) => dataFolderOf(label),

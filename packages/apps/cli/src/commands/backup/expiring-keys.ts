@@ -41,8 +41,8 @@ async function isUnused(invocation: Invocation): Promise<boolean> {
   const call = { blocking: false, signal: terminal.interrupted };
   try {
     if (!(await isEmpty(invocation, call))) return false;
-    const { entries, timeout, behind } = await db.history('', { ...call, prefix: true, limit: 1, as: 'bytes' });
-    return entries.length === 0 && !timeout && behind !== true;
+    const { entries, behind } = await db.history('', { ...call, prefix: true, limit: 1, as: 'bytes' });
+    return entries.length === 0 && behind !== true;
   } catch (error) {
     if (!isTypedError(error) || terminal.interrupted.aborted) throw error;
     return false;

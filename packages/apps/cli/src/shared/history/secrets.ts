@@ -7,7 +7,7 @@ import { callOptions, type DeadlineFlags, type Invocation } from '../invocation/
 import { differenceJson } from './difference-json.ts';
 import type { Labels } from './patch.ts';
 
-export interface SecretFlags extends Partial<Omit<DeadlineFlags, 'waitRegions'>> {
+export interface SecretFlags {
   readonly showSecrets?: boolean;
 }
 
@@ -21,7 +21,7 @@ export function withShowSecrets(command: Command): Command {
 /** The keys whose values the output hides. If the node cannot say which are secret, all are hidden. */
 export async function hiddenKeys(
   { db, terminal }: Invocation,
-  flags: SecretFlags,
+  flags: SecretFlags & Partial<Omit<DeadlineFlags, 'waitRegions'>>,
   entries: readonly (Pick<ValueChange, 'key'> & Partial<ValueChange>)[],
 ): Promise<ReadonlySet<string>> {
   if (flags.showSecrets === true) return new Set();

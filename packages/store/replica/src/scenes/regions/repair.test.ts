@@ -310,8 +310,8 @@ describe('an evicted region', () => {
         expect(world.ask(region, { kind: 'read', key: 'n', type: 'counter', consistent: true })).toMatchObject({
           view: { total: '11' },
         });
-        // The delete had not seen this write, and its tombstone has been collected.
-        expect(valueOf(world.ask(region, get('overwritten')))).toBe('unsent');
+        // The delete is later than this write, and wins although its tombstone has been collected.
+        expect(valueOf(world.ask(region, get('overwritten')))).toBeNull();
       }
       // r3 replicates normally again.
       world.ask('r3', set('again', '1'));

@@ -92,13 +92,14 @@ describe.each([
     expect([shown(world), losers(world)]).toEqual([[null, null], []]);
   });
 
-  it('delivers a write that the collected delete had not seen, with its original version', () => {
+  it('delivers a write that no collected delete concerns with its original version, and loses an overwrite of a deleted key', () => {
     const world = started(2, options);
     world.ask('r2', set('k', 'x'));
-    deleteWhileEvicted(world, [set('k', 'y')]);
-    const written = versionIn(world.ask('r2', get('k')));
+    deleteWhileEvicted(world, [set('k', 'y'), set('other', 'y')]);
+    const written = versionIn(world.ask('r2', get('other')));
     healed(world);
-    expect([shown(world), versionIn(world.ask('r1', get('k')))]).toEqual([['y', 'y'], written]);
+    expect([shown(world, 'other'), versionIn(world.ask('r1', get('other')))]).toEqual([['y', 'y'], written]);
+    expect(shown(world)).toEqual([null, null]);
   });
 
   it('I11, I12: delivers the element that it added to a set that was deleted meanwhile, and no other element', () => {
@@ -154,7 +155,7 @@ it('I12: an older write loses in all regions to a delete whose tombstone one reg
   evict(world, 'r1', 'r3');
   world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
   syncPair(world, 'r1', 'r3');
-  expect(shown(world)).toEqual(['older', null, 'older']);
+  expect(shown(world)).toEqual([null, null, null]);
   healed(world);
   expect(shown(world)).toEqual([null, null, null]);
   expect(losers(world)).toContainEqual({ type: 'register', value: utf8Encode('older') });
