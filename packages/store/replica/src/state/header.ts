@@ -134,6 +134,8 @@ export interface StateHeader {
   unmerged?: Unmerged | undefined;
   /** The wall time at which this region last learned that it had started from older disks. */
   setBackAtMs?: number | undefined;
+  /** From an eviction until its records are dropped (`values/retained-deletes.ts`). Only from cluster version 0.9. */
+  retainedDeletes?: DeleteRetention | undefined;
   /** Absent until the partition stores its first deadline. */
   expiry?: ExpiryState | undefined;
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
@@ -150,6 +152,21 @@ interface BlindTombstones {
   readonly origin: ReplicaId;
   readonly sequence: number;
 }
+
+interface DeleteRetention {
+  /** The timestamp of the latest eviction. */
+  readonly evictedAt: Stamp;
+  /** The partition's clock when it learned of that eviction. */
+  readonly writtenUpTo: Stamp;
+  /** The cluster time and the log positions since which no region is evicted, or null while one is. */
+  readonly until: { readonly clusterMs: number; readonly positions: Positions } | null;
+}
+
+const deleteRetentionLayout = record<DeleteRetention>({
+  evictedAt: stamp,
+  writtenUpTo: stamp,
+  until: optional(record<NonNullable<DeleteRetention['until']>>({ clusterMs: uint48, positions: positionsLayout })),
+});
 
 interface ExpiryState {
   /** The time that decides which values have expired: the highest wall time of any entry since the last correction. */
@@ -252,6 +269,7 @@ type TaggedFields = Pick<
   | 'restarts'
   | 'unmerged'
   | 'setBackAtMs'
+  | 'retainedDeletes'
 >;
 
 const taggedFields = tagged<TaggedFields>({
@@ -269,6 +287,7 @@ const taggedFields = tagged<TaggedFields>({
   restarts: [61, restartsLayout],
   unmerged: [62, unmergedLayout],
   setBackAtMs: [63, uint48],
+  retainedDeletes: [80, deleteRetentionLayout],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

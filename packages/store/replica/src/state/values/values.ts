@@ -50,6 +50,7 @@ import { recordFeaturesOf, safeEvictionFeature } from '../upgrades/features.ts';
 import { isAtLeast } from '../upgrades/cluster-version.ts';
 import { GlobalState } from '../global/global-state.ts';
 import { History } from '../history/history.ts';
+import type { PurgedKey } from '../history/purged-key.ts';
 import { hasRule } from '../legacy/replay-rules.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from '../history/attributes.ts';
@@ -82,6 +83,7 @@ import { RegionLog } from '../regions/region-log.ts';
 import { areRelated } from '../regions/restart-record.ts';
 import { logOfWriter, withholdsShares } from '../regions/restarts.ts';
 import { requestComparisons } from '../regions/uncompared.ts';
+import { RetainedDeletes } from './retained-deletes.ts';
 import { runsOf, type Run } from './set-runs.ts';
 import { Tombstones } from './tombstones.ts';
 import { ExpiryIndex } from '../expiry/expiry-index.ts';
@@ -138,6 +140,7 @@ export class Values {
   readonly log: RegionLog;
   readonly digests: Digests;
   readonly tombstones: Tombstones;
+  readonly retainedDeletes: RetainedDeletes;
   readonly records: KeyRecords;
   readonly legacyTombstones: LegacyTombstones;
   readonly conflicts: ConflictRecorder;
@@ -159,8 +162,8 @@ export class Values {
   constructor(parts: ValuesParts) {
     this.#parts = parts;
     this.global = new GlobalState(parts);
-    this.conflicts = new ConflictRecorder(parts, this.global);
     this.history = new History(parts);
+    this.conflicts = new ConflictRecorder(parts, this.global, this.history.purges);
     this.expiry = new ExpiryIndex(parts);
     this.#writerRegion = {
       region: parts.region,
@@ -180,6 +183,7 @@ export class Values {
     this.records = new KeyRecords(parts.keys, parts.store, parts);
     this.legacyTombstones = new LegacyTombstones(parts);
     this.tombstones = new Tombstones(parts.keys, parts.store, this.records);
+    this.retainedDeletes = new RetainedDeletes(parts, this.own);
   }
 
   /** The committed record, tombstones included. */
@@ -207,6 +211,7 @@ export class Values {
   }
 
   end(): { changes: readonly AppliedChange[]; conflicts: readonly ConflictCount[]; stampsAhead: number } {
+    this.retainedDeletes.followEvictions();
     this.own.end();
     this.history.end();
     const { header } = this.#parts;
@@ -469,6 +474,12 @@ export class Values {
     return ops.length > 0;
   }
 
+  /** Erases past values from the history, the feed and the conflict ledger. */
+  purge(purges: readonly PurgedKey[]): void {
+    for (const { key, below } of purges) this.history.purge(key, below);
+    this.conflicts.erase(purges);
+  }
+
   /** Marks a dot as seen without sending an effect to other regions. */
   settle(dot: Operation['dot']): void {
     this.#parts.header.context.add(dot);
@@ -485,6 +496,7 @@ export class Values {
       if (entry.fields?.global?.kind !== 'commit') this.observeRemote(op, region);
       // The write already arrived by another route, and may have been deleted and collected since.
       if (header.context.has(op.dot)) continue;
+      if (op.body.type === 'register' && !header.takenAway.has(key, op)) this.repeatLaterDelete(key, op);
       const current = this.read(key);
       const remainder = lateEffect({ key, op }, { current, known: header });
       if (remainder === null) header.context.add(op.dot);
@@ -494,6 +506,17 @@ export class Values {
       } else this.mergeRemote(run, { remainder, current }, remote);
     }
     return this.endRemote(remote);
+  }
+
+  /**
+   * Call before a new register from another region is merged. If a collected tombstone would have beaten it, this writes that delete
+   * again. The register then loses in the ordinary way, here and in every region that has it.
+   */
+  repeatLaterDelete(key: string, { dot, stamp }: Pick<Operation, 'dot' | 'stamp'>): void {
+    // Global writes have their own order.
+    if (this.#parts.header.retainedDeletes === undefined || this.global.isEra(dot.replica)) return;
+    const deletion = this.retainedDeletes.deleteAfter(key, stamp, this.read(key)?.value ?? null);
+    if (deletion !== null) this.writePrepared(key, { ...deletion, dot: this.own.nextDot() });
   }
 
   #editsDeletedDocument(op: Operation, current: KeyRecord): boolean {
@@ -517,7 +540,7 @@ export class Values {
     this.publishExpiriesOf(entry.effects);
     this.history.note = note;
     this.history.callerRegion = global?.kind === 'commit' ? global.region : null;
-    if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
+    if (purge !== undefined && this.#parts.owns(purge.key)) this.purge([purge]);
     const leasedDots = leased === undefined ? null : new Set(leased);
     return { entry, at, region, leasedDots, firstChange: this.#changes.length };
   }
@@ -698,6 +721,7 @@ export class Values {
     recordFeaturesOf(record.value, header);
     if (key.charCodeAt(0) === 0 && !isLockRecordKey(key)) this.reservedWriteCount++;
     if (previous !== null) this.#recordDisplaced(previous.value, record.value);
+    if (previous !== null) this.retainedDeletes.onReplaced(key, previous.value, record.value);
     this.digests.replace(key, previous?.value ?? null, record.value);
     if (previous !== null && inheritsPassedDeadline(previous.value, record.value))
       this.conflicts.recordLostToExpiry(key, previous.value, { winner: expiredForm(record.value), region });
