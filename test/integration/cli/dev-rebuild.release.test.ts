@@ -21,11 +21,10 @@ test('chaos rebuild empties a region of one node, which then copies the data of 
   expect(await inThird('kv', 'swap', 'k', 'other', '--absent')).toMatchObject({ code: 2 });
 });
 
-test('global calls survive chaos rebuild of two regions, one after the other', async () => {
+test('global calls survive chaos rebuild of two regions in one command', async () => {
   const dev = await start('1,1,1');
   expect(await runOn(dev, 'kv', 'swap', 'k', 'a', '--absent')).toMatchObject({ code: 0 });
-  for (const node of ['region-2-1', 'region-3-1'])
-    expect(await runOn(dev, 'chaos', 'rebuild', node)).toMatchObject({ code: 0 });
+  expect(await runOn(dev, 'chaos', 'rebuild', 'region-2-1', 'region-3-1')).toMatchObject({ code: 0 });
   expect(await runOn(dev, 'kv', 'swap', 'k', 'b', 'a')).toMatchObject({ code: 0 });
 });
 

@@ -35,6 +35,7 @@ import type { NodeCoreLike } from './loop/core-like.ts';
 import { NodeAccess, type AccessParts, type AccessSettings } from './policies/node-access.ts';
 import type { CacheStorage } from './policies/rules-cache.ts';
 import type { RequestTarget } from './requests/request-target.ts';
+import { notSynchronizedError } from './requests/unsynchronized.ts';
 import { OpenRequests, timersOf } from './requests/requests.ts';
 import type { RoleRecord } from './callers/records.ts';
 import { bypassWarnings } from './callers/warnings.ts';
@@ -173,6 +174,7 @@ export class SkerryNode {
     if (core.status.historyConflict !== null)
       this.readiness.setNotReady(standsAside(this.#settings.node, core.status.historyConflict));
     gateway.setSeen(core.status.seen());
+    gateway.setSynchronized(core.status.isSynchronized);
     this.#loop = new TurnLoop({
       ...network,
       core,
@@ -181,6 +183,7 @@ export class SkerryNode {
       tickMs: this.#settings.timing.tickMs,
       onFlushed: (effects) => {
         this.#ruleFreshness.onTurn();
+        gateway.setSynchronized(core.status.isSynchronized);
         this.#logMigration();
         network.onFlushed?.(effects);
       },
@@ -304,6 +307,8 @@ export class SkerryNode {
       },
       watchReady: (handle) => this.#loop?.watchReady(handle),
       watchProgress: (handle) => this.#loop?.watchProgress(handle),
+      unsynchronizedError: () =>
+        this.#core?.status.isSynchronized === false ? notSynchronizedError(this.#settings.region) : null,
       localLeaseKeys: (request) => this.#core?.localLeaseKeys(request) ?? null,
       msSinceOtherWriter: (partition) => this.#core?.status.msSinceOtherWriter(partition) ?? Infinity,
     };

@@ -285,7 +285,7 @@ export interface RegionStatus {
    * milliseconds. An outage of the responding region would lose them. Null means unknown. Absent for `self`.
    */
   readonly unconfirmed?: { readonly writes: number | null; readonly oldestMs: number | null };
-  /** Only for `self`: false while the region has started empty and has not yet caught up with another region. */
+  /** Only for `self`: false while the region has started empty, and may lack the data of the other regions. */
   readonly synchronized?: boolean;
 }
 

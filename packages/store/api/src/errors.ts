@@ -205,7 +205,7 @@ const otherErrors = {
     retry: 'no',
   },
   NOT_SYNCHRONIZED: {
-    text: 'The region started empty and has not synchronized with another region yet.',
+    text: 'The region started empty and has not caught up, so it cannot tell which keys exist. Retry later, or in another region.',
     httpStatus: 503,
     definite: true,
     retry: 'later',

@@ -1,5 +1,5 @@
 import type { TxnOperation } from './operations.ts';
-import type { ValueType } from './value-types.ts';
+import type { ValueChange, ValueType } from './value-types.ts';
 
 /** A step of a transaction that changes nothing. */
 export type TxnReadStep = Extract<TxnOperation, { readonly kind: 'get' | 'read' }>;
@@ -9,6 +9,11 @@ export type TypedStep = Extract<TxnOperation, { readonly kind: 'read' | 'update'
 
 export function isReadStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, TxnReadStep> {
   return step.kind === 'get' || step.kind === 'read';
+}
+
+/** True for a step or an update that takes from a bounded counter. */
+export function isTake({ change }: { readonly kind: string; readonly change?: ValueChange }): boolean {
+  return change?.type === 'boundedCounter' && change.action === 'take';
 }
 
 export function isTypedStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, TypedStep> {

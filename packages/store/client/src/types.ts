@@ -57,8 +57,8 @@ export interface Response<V = string> {
   readonly ticket?: string;
   /**
    * Set if the value may be older than what this session has already seen, because the node did not catch up in time.
-   * This applies to reads, and to the values that a refused swap or an addition returns. It is also set while
-   * a region that started empty has not synchronized with another region.
+   * This applies to reads, and to the values that a refused swap or an addition returns. It is also set, for
+   * writes too, while a region that started empty is not synchronized.
    */
   readonly behind?: true;
   /** For a local read, how long ago the node last heard from the leader, in milliseconds. It is absent if unknown. */

@@ -51,9 +51,10 @@ const closeMsMax = 1_000;
 /** Lease renewals may exceed the limit of open requests by this factor, so that a client's other calls cannot cost it a lease. */
 const renewalSlack = 2;
 const immediateOpenMax = 4;
-/** A client of 0.8 closes the connection on a code that it does not know. */
+/** A client of 0.8 closes the connection on a code that it does not know, and does not retry after `NOT_SYNCHRONIZED`. */
 const codesOfPreviousClient: Partial<Record<ErrorCode, ErrorCode>> = {
   NO_MAJORITY: 'NO_LEADER',
+  NOT_SYNCHRONIZED: 'NO_LEADER',
   DEADLINE_PASSED: 'BAD_REQUEST',
   OUTCOMES_FULL: 'OVERLOADED',
   SCOPE_REQUIRED: 'BAD_REQUEST',

@@ -146,6 +146,13 @@ export class ClientGateway implements ConnectionHost {
     if (this.#members.features !== before) this.#sendMembers();
   }
 
+  /** Keeps the clients that have failed over away until the region is synchronized. */
+  setSynchronized(isSynchronized: boolean): void {
+    if (isSynchronized === this.#members.isSynchronized) return;
+    this.#members.isSynchronized = isSynchronized;
+    this.#sendMembers();
+  }
+
   /** Tells clients that the region was removed, or with null that it was added again. Clients that cannot read that are sent away. */
   setRegionRemoval(reason: Pick<GoodbyeMessage, 'code' | 'detail'> | null): void {
     this.#regionRemoval = reason;

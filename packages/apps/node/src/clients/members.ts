@@ -22,6 +22,7 @@ const fixedFeatures: readonly string[] = [...nodeFeatures.features, pacingFeatur
 export class MembersView {
   /** A new object whenever its content changes. */
   features: FeaturesMessage = { kind: 'features', features: fixedFeatures };
+  isSynchronized = true;
 
   readonly #region: RegionId;
   #voters: readonly string[] = [];
@@ -41,7 +42,7 @@ export class MembersView {
   get message(): MembersMessage {
     const own = { region: this.#region, clientUrls: urlsOf(this.#members) };
     // Clients neither fail over nor return to a region without leaders.
-    const leaders = this.#isRegionRemoved ? this.#leaders.map(() => null) : this.#leaders;
+    const leaders = this.#isRegionRemoved || !this.isSynchronized ? this.#leaders.map(() => null) : this.#leaders;
     return { kind: 'members', members: this.#members, leaders, regions: this.#regions ?? [own] };
   }
 

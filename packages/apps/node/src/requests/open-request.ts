@@ -113,6 +113,8 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   admittedRights: Rights | null = null;
   /** True for an administrative operation that reached the core, or a change of schemas or rules. The audit log records its result. */
   isAudited = false;
+  /** Set if a client's request reached the core before the region was synchronized. It replaces a response that finds nothing. */
+  unsynchronizedError: Answer | null = null;
   /**
    * The reads that the node issued itself to authorize or validate this request, such as a lookup of a lease's keys.
    * They are canceled together with this request.

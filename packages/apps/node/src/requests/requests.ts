@@ -18,6 +18,7 @@ import { AuthorizationStage } from './authorization-stage.ts';
 import { OpenRequest, RequestSource, type RequestOwner, type RequestTable } from './open-request.ts';
 import { OpenWatches } from './open-watches.ts';
 import type { RequestTarget } from './request-target.ts';
+import { dependsOnAbsence, markedBehind, reportsAbsence } from './unsynchronized.ts';
 import { ValidationStage } from './validation-stage.ts';
 import type { NodeRuntime } from '../runtime/runtime.ts';
 import { systemRuntime } from '../runtime/system-runtime.ts';
@@ -185,11 +186,14 @@ export class OpenRequests implements RequestTable {
   deliver(answers: Effects['answers']): void {
     const nowMs = this.#options.nowMs();
     this.#pacer.beginTurn();
-    for (const { handle: replicaHandle, answer } of answers) {
+    for (const { handle: replicaHandle, answer: given } of answers) {
       const handle = this.#watches.handleOf(replicaHandle);
       const open = handle === null ? undefined : this.#open.get(handle);
       // A request can be canceled in the turn in which the core responds.
       if (open === undefined) continue;
+      const refusal = open.unsynchronizedError;
+      const answer =
+        refusal === null ? given : reportsAbsence(open.request.operation, given) ? refusal : markedBehind(given);
       if (open.isPaced) this.#pacer.add(open, answer, nowMs);
       else if (open.isAudited) this.#respondOnceInForce(open, answer);
       else this.#respond(open, answer, nowMs);
@@ -205,6 +209,9 @@ export class OpenRequests implements RequestTable {
   #dispatch(open: OpenRequest, verdict: AccessResult): void {
     if ('answer' in verdict) return this.#respondSoon(open.handle, verdict.answer);
     const { caller } = open.source;
+    const refusal = caller === null ? null : (this.#target.unsynchronizedError?.() ?? null);
+    if (refusal !== null && dependsOnAbsence(verdict.request)) return this.#respondSoon(open.handle, refusal);
+    open.unsynchronizedError = refusal;
     open.responseFilter = verdict.responseFilter;
     if (verdict.responseFilter !== null) open.admittedRights = caller?.rights() ?? null;
     const { operation } = verdict.request;

@@ -75,6 +75,7 @@ export class FakeCore implements NodeCoreLike {
     restoreAwaits: [],
     isRemoved: false,
     isRegionRemoved: false,
+    isSynchronized: true,
     awaitsOtherRegions: false,
     hasGlobalConditions: false,
     clusterVersion: currentRelease,

@@ -219,7 +219,7 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     if (needsQuorum && !(await options.hasCaughtUp()))
       throw new HttpError('NO_LEADER', 'the node is catching up with the region');
     const why = notSynchronized(options.regions());
-    if (mode === 'synced' && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
+    if (needsQuorum && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
     if (needsQuorum) requireAnnounced(config.node, options.regions());
     // A lagging or unreachable region does not affect this node's readiness.
     const regions = regionHealth(options.regions());

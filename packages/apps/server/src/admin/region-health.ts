@@ -30,7 +30,7 @@ export interface RegionHealth {
 const unknown = { writes: null, oldestMs: null };
 
 /**
- * Why this region's reads are marked `behind` (they may miss writes), and what to do about it. Null if the region is
+ * Why this region refuses the calls that depend on the absence of a key, and what to do about it. Null if the region is
  * synchronized.
  */
 export function notSynchronized(regions: readonly RegionStatus[]): string | null {
@@ -39,7 +39,7 @@ export function notSynchronized(regions: readonly RegionStatus[]): string | null
   const others = regions.filter((one) => one !== own).map(({ region, state }) => `${region} is ${state}`);
   return (
     `region ${own.region} started empty and has not synchronized with another region${others.length === 0 ? '' : ` (${others.join(', ')})`}, ` +
-    'so it may lack data and its reads are marked behind. Restore a link or resolve any refusal that skerry status shows, and wait. Run skerry region declare-first only if no other region has data'
+    'so it refuses conditions and consistent reads that find nothing, and marks other responses behind. Restore a link or resolve any refusal that skerry status shows, and wait. Run skerry region declare-first only if no other region has data'
   );
 }
 

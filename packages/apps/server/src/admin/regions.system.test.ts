@@ -192,7 +192,7 @@ test.each([
   expect([status, server.core.of('request')]).toEqual([400, []]);
 });
 
-test('a node whose region has not synchronized with the others passes /readyz but fails /readyz?mode=synced, and /status says why', async () => {
+test('a node whose region has not synchronized with the others fails /readyz but passes its local mode, and /status says why', async () => {
   const server = await start({ ...own, synchronized: false }, region('region-2', { state: 'down' }));
   const n1 = nodeId('n1');
   const log = { term: 1, commit: 1, applied: 1, firstIndex: 1, lastIndex: 1, pending: 0 };
@@ -200,8 +200,8 @@ test('a node whose region has not synchronized with the others passes /readyz bu
   server.core.nodeStatus = { ...server.core.nodeStatus, partitions: [led] };
   server.core.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false });
   const why = expect.stringContaining('has not synchronized with another region (region-2 is down)') as unknown;
-  expect(await call(server, '/readyz')).toMatchObject({ status: 200 });
-  expect(await call(server, '/readyz?mode=synced')).toMatchObject({
+  expect(await call(server, '/readyz?mode=local')).toMatchObject({ status: 200 });
+  expect(await call(server, '/readyz')).toMatchObject({
     status: 503,
     body: { code: 'NOT_SYNCHRONIZED', detail: why },
   });

@@ -122,7 +122,10 @@ export class Directory {
   /** Records an announcement from a node of `region`, which replaces the previous one. */
   tell(region: RegionId, { members, regions }: Told): void {
     this.#members.set(region, this.#usable(members.map(({ clientUrl }) => clientUrl)));
-    this.#announced = new Map(regions.map((each) => [each.region, this.#usable(each.clientUrls)]));
+    // A region that started empty does not know the nodes of the others yet.
+    const urlsOf = ({ region: name, clientUrls }: RegionClients): readonly string[] =>
+      clientUrls.length === 0 ? this.lastKnown(name) : this.#usable(clientUrls);
+    this.#announced = new Map(regions.map((each) => [each.region, urlsOf(each)]));
     this.remember(regions);
     for (const [name, urls] of this.#announced) {
       for (const url of urls) if (this.#given.includes(url) && !this.#regionOf.has(url)) this.#regionOf.set(url, name);

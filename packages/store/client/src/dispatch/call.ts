@@ -37,6 +37,11 @@ export class Call {
     return this.#options.write && (this.#mayBeApplied || this.#phase === 'inFlight');
   }
 
+  /** True if an attempt of this write before the latest one may have been applied. */
+  get isRetry(): boolean {
+    return this.#mayBeApplied;
+  }
+
   /**
    * Called when a connection is available. If the action is `send`, the caller must send the attempt in the same
    * event-loop iteration.
@@ -109,7 +114,7 @@ export class Call {
     this.#mayBeApplied = false;
   }
 
-  /** A region cannot serve this global call. With a ticket, it may have logged the write before. */
+  /** A region cannot serve this call. With a ticket, it may have logged the write before. */
   postponed({ ticket }: { readonly ticket?: string }, nowMs: number, backsOff: boolean): CallAction {
     this.#phase = 'waiting';
     this.#mayBeApplied ||= this.#options.write && ticket !== undefined;
@@ -298,6 +303,7 @@ const aboutAttemptOnly: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'PENDING_FULL',
   'STORAGE_FULL',
   'NO_LEADER',
+  'NOT_SYNCHRONIZED',
   'STOPPING',
   'SESSION_EXPIRED',
   'SEQUENCE_ANSWERED',

@@ -20,7 +20,14 @@ import { LocalWatchNode } from './local-watch-node.ts';
 import { RouteHealth } from './route-health.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
-import { earlierWrite, type CallEntry, type CallRequest, type Stream, type StreamEntry } from './call-entry.ts';
+import {
+  earlierWrite,
+  type CallEntry,
+  type CallRequest,
+  type ErrorAnswer,
+  type Stream,
+  type StreamEntry,
+} from './call-entry.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { Streams } from '../operations/streams.ts';
 import { countAwaited, type Route } from './route.ts';
@@ -31,6 +38,7 @@ import {
   asGlobalCall,
   countRefusal,
   isOfRegion,
+  mayLeaveRegion,
   missingMajorityOf,
   needsConditions,
   withKnownState,
@@ -750,6 +758,7 @@ export class Dispatcher {
       entry.refusal = answer.code;
       entry.turn?.refused();
     }
+    if (answer.kind === 'error' && isOfRegion(entry.request, answer)) return this.#tryNextRegion(entry, answer, nowMs);
     const final = entry.isCompared ? this.#pendingNode.compare(entry, answer) : answer;
     const isRefused =
       answer.kind === 'error' && entry.detour === null && this.#health.refused(route, answer.code, nowMs);
@@ -762,27 +771,29 @@ export class Dispatcher {
     this.#apply(entry, entry.call.answered(final, nowMs));
   }
 
-  /** Returns true if the response only means that the call must be sent again: as a global call, with another ID, or to another region. */
+  /** Returns true if the response only means that the call must be sent again: as a global call, or with another ID. */
   #continueGlobally(entry: CallEntry, answer: Answer, nowMs: number): boolean {
     if (answer.kind !== 'error' && entry.globalClient === null) return false;
-    const global = answer.kind === 'error' ? asGlobalCall(entry.request, answer) : null;
+    const global = answer.kind === 'error' ? asGlobalCall(entry, answer) : null;
     const majorityMs = answer.kind === 'error' ? answer.details?.timeMs : undefined;
     // A refusal ends like this if its value has changed before the node could show it.
     const isNotApplied =
       'outcome' in answer && answer.outcome === 'notApplied' && (!answer.timeout || entry.call.hasTimeLeft(nowMs));
-    if (global !== null || majorityMs !== undefined || isNotApplied) {
-      if (global !== null)
-        for (const one of [this.#options.cluster, this.#connector.current])
-          if (one !== null) one.hasGlobalConditions = true;
-      entry.request = global ?? entry.request;
-      entry.call.restartGlobally();
-      entry.turn?.end();
-      this.#writeIds.restart(entry, majorityMs);
-      this.#advance(entry, nowMs);
-      return true;
-    }
-    if (answer.kind !== 'error' || !isOfRegion(entry.request, answer)) return false;
-    const lanes = entry.request.mayMove === true ? this.#listener.lanes() : [() => this];
+    if (global === null && majorityMs === undefined && !isNotApplied) return false;
+    if (global !== null && answer.kind === 'error' && answer.code === 'SCOPE_REQUIRED')
+      for (const one of [this.#options.cluster, this.#connector.current])
+        if (one !== null) one.hasGlobalConditions = true;
+    entry.request = global ?? entry.request;
+    entry.call.restartGlobally();
+    entry.turn?.end();
+    this.#writeIds.restart(entry, majorityMs);
+    this.#advance(entry, nowMs);
+    return true;
+  }
+
+  /** Passes a call that this region cannot serve to the next one, and backs off after each round. The client's other calls stay. */
+  #tryNextRegion(entry: CallEntry, answer: ErrorAnswer, nowMs: number): void {
+    const lanes = mayLeaveRegion(entry) ? this.#listener.lanes() : [() => this];
     const final = countRefusal(entry, answer, lanes.length);
     const at = (entry.regionRefusals?.count ?? 0) % lanes.length;
     const action = final === null ? entry.call.postponed(answer, nowMs, at === 0) : entry.call.answered(final, nowMs);
@@ -793,7 +804,6 @@ export class Dispatcher {
       this.#calls.remove(entry);
       next.take(entry, nowMs);
     }
-    return true;
   }
 
   /** Withdraws a request that has been sent. */

@@ -8,18 +8,26 @@ import {
 } from '@skerry/protocol';
 import type { CallEntry, CallRequest, ErrorAnswer } from './call-entry.ts';
 
-/* How a call continues when a node cannot serve it as the client has sent it (I37, I38). */
+/* How a call continues when a node cannot serve it as the client has sent it (I37, I38, I40). */
 
 /** The global form of a condition that was sent to one region before the client knew of a second, or null if it has none. */
-export function asGlobalCall(request: CallRequest, { code }: ErrorAnswer): CallRequest | null {
-  if (code !== 'SCOPE_REQUIRED' || request.isGlobal === true || globalCallProblem(request.operation) !== null)
-    return null;
+export function asGlobalCall({ request, call }: CallEntry, { code }: ErrorAnswer): CallRequest | null {
+  // An empty region has other regions, but may not know their cluster version yet. Only the global form may leave it.
+  const mustLeave =
+    code === 'NOT_SYNCHRONIZED' && 'oneWinner' in request.operation && request.mayMove === true && !call.isRetry;
+  if (code !== 'SCOPE_REQUIRED' && !mustLeave) return null;
+  if (request.isGlobal === true || globalCallProblem(request.operation) !== null) return null;
   return { ...request, regions: 'global', isGlobal: true, region: request.mayMove === true ? null : request.region };
 }
 
-/** True if the error concerns the region, and another one may serve the global call. */
+/** True if the error concerns the region, and another one may serve the call. */
 export function isOfRegion({ isGlobal }: CallRequest, { code }: ErrorAnswer): boolean {
-  return isGlobal === true && (code === 'NO_MAJORITY' || code === 'UPGRADE_FIRST');
+  return code === 'NOT_SYNCHRONIZED' || (isGlobal === true && (code === 'NO_MAJORITY' || code === 'UPGRADE_FIRST'));
+}
+
+/** True if the call may be repeated in another region after such an error. */
+export function mayLeaveRegion({ request, call }: CallEntry): boolean {
+  return request.mayMove === true && (request.isGlobal === true || (request.region === null && !call.isRetry));
 }
 
 /** Records such an error. Returns the one with which the call ends, if each of `regionCount` regions has refused it for good. */
@@ -29,7 +37,7 @@ export function countRefusal(entry: CallEntry, answer: ErrorAnswer, regionCount:
   return entry.regionRefusals.areAllLasting && count + 1 >= regionCount ? first : null;
 }
 
-/** What a global call has waited for, if a region has said so. */
+/** What a call has waited for, if a region has said so. */
 export function missingMajorityOf({ regionRefusals, request }: CallEntry, isNotApplied: boolean): string | null {
   if (regionRefusals === null) return null;
   const { code, detail } = regionRefusals.first;

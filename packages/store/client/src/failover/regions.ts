@@ -474,7 +474,11 @@ export class Regions {
         lanes: () => {
           // A region that does not respond must give the call back.
           this.#selector.decide();
-          const others = this.#selector.ranked().filter((one) => one !== this.#current.region && !this.#isUnknown(one));
+          // An empty region names the others without their nodes, which a given endpoint may belong to.
+          const named = this.welcome?.regions.map((one) => one.region) ?? [];
+          const others = [...new Set([...this.#selector.ranked(), ...named])].filter(
+            (one) => one !== this.#current.region && !this.#isUnknown(one),
+          );
           return [() => this.#current, ...others.map((one) => () => this.#laneOf(one))];
         },
       },

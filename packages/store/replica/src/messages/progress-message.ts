@@ -22,7 +22,7 @@ export interface RegionProgress {
 }
 
 export type ProgressMessage =
-  /** From a partition's leader. `isCaughtUp`: the partition has everything that some other region had at some time. */
+  /** From a partition's leader. `isCaughtUp`: the partition has the cluster's data; see `CatchUp`. */
   | {
       readonly kind: 'progress';
       readonly partition: PartitionId;

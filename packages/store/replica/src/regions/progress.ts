@@ -38,7 +38,7 @@ export class ReplicationProgress {
     for (const { id, isLeader, links, state } of this.#replicas) {
       if (!isLeader || state.header.regions.size === 0 || (id !== 0 && this.#places.table === null)) continue;
       const regions = Array.from(state.header.regions.values(), (record) => links.outbound.progress(record));
-      const report = { kind: 'progress', partition: id, isCaughtUp: links.isCaughtUp(), regions } as const;
+      const report = { kind: 'progress', partition: id, isCaughtUp: links.catchUp.isDone, regions } as const;
       for (const peer of connected) this.#nodeContext.send(peer, report);
     }
   }
@@ -47,10 +47,10 @@ export class ReplicationProgress {
     this.#reports.set(partition, { ...report, atMs: this.#nodeContext.now.monoMs });
   }
 
-  /** True if every partition has reached the positions that some other region once reported. */
+  /** True if every partition has the cluster's data; see `CatchUp`. */
   isCaughtUp(): boolean {
     return this.#existingReplicas().every(({ id, links }) =>
-      !this.#places.isHosted(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
+      !this.#places.isHosted(id) ? this.#reports.get(id)?.isCaughtUp === true : links.catchUp.isDone,
     );
   }
 

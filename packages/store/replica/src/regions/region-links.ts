@@ -14,8 +14,9 @@ import { EarlierIncarnations } from './membership/earlier-incarnations.ts';
 import { FullRegion } from './anti-entropy/full-region.ts';
 import { AntiEntropy } from './anti-entropy/anti-entropy.ts';
 import { completeBeat } from './beats/beat-copies.ts';
-import type { Beat } from './frames/beat-message.ts';
+import type { Beat, BeatItems } from './frames/beat-message.ts';
 import { Beats } from './beats/beats.ts';
+import { CatchUp } from './beats/catch-up.ts';
 import { RegionHeartbeats, type ReceivedHeartbeat } from './beats/region-heartbeats.ts';
 import { ReportCollector } from './beats/reports.ts';
 import { LogReceiver } from './log/log-receiver.ts';
@@ -58,6 +59,7 @@ const configuredAt: Stamp = { ...stampZero, counter: 1 };
 export class RegionLinks {
   readonly heartbeats: RegionHeartbeats;
   readonly beats: Beats;
+  readonly catchUp: CatchUp;
   readonly logReceiver: LogReceiver;
   readonly antiEntropy: AntiEntropy;
   readonly announcements: Announcements;
@@ -97,6 +99,7 @@ export class RegionLinks {
   constructor(replica: ReplicaContext) {
     this.#replica = replica;
     this.heartbeats = new RegionHeartbeats(replica.nodeContext);
+    this.catchUp = new CatchUp(replica, this.heartbeats);
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
     this.#transfers = new PageTransfers(replica, send);
     this.logReceiver = new LogReceiver(replica, this.heartbeats, send);
@@ -117,6 +120,7 @@ export class RegionLinks {
         announcement: this.announcements.own(),
         retired: this.#retirement.report(),
         arriving: this.logReceiver.arrivingLogs(),
+        isSynchronized: replica.nodeContext.isSynchronized,
         removals: replica.id === 0 ? replica.state.header.removals : undefined,
         removedLives: replica.state.header.removedLives,
       }),
@@ -226,7 +230,7 @@ export class RegionLinks {
     if (!nodeContext.regionVersions.isLinked(from)) return;
     if (message.kind === 'heartbeat') {
       if (isLeader) this.#relayToFollowers(from, frame);
-      return this.#onHeartbeat(from, message);
+      return this.#onHeartbeat(from, message, { wallMs: message.wallMs, items: {} });
     }
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;
@@ -413,18 +417,6 @@ export class RegionLinks {
     if (this.#replica.nodeContext.options.linkHasLog) this.#publisher.flush();
   }
 
-  /**
-   * True if this replica has applied everything that some other region had in the first heartbeat that this node
-   * received from it.
-   */
-  isCaughtUp(): boolean {
-    const { header, regions } = this.#replica.state;
-    return [...header.regions.keys()].some((region) => {
-      const positions = this.heartbeats.of(region)?.firstPositions;
-      return positions !== undefined && [...positions].every(([origin, last]) => regions.applied(origin) >= last);
-    });
-  }
-
   status(record: RegionRecord): RegionStatus['partitions'][number] {
     const { state, id } = this.#replica;
     const own = state.header.origin;
@@ -479,16 +471,17 @@ export class RegionLinks {
     this.outbound.onBeat(from, beat);
     this.logReceiver.onStreamCount(from, beat.streamCount);
     this.logReceiver.onArriving(from, copy.items.arriving);
-    this.#onHeartbeat(from, copy.heartbeat, beat.wallMs);
+    this.#onHeartbeat(from, copy.heartbeat, { wallMs: beat.wallMs, items: copy.items });
     const received = this.heartbeats.of(from);
     if (received !== null) this.payloads.compare(from, received, copy.items.payloads);
   }
 
   /** Beats without news share one `message`, whose time is then outdated. */
-  #onHeartbeat(from: RegionId, message: Heartbeat, wallMs: number = message.wallMs): void {
+  #onHeartbeat(from: RegionId, message: Heartbeat, { wallMs, items }: { wallMs: number; items: BeatItems }): void {
     const { state, isLeader, id } = this.#replica;
     const received = state.regions.isEvicted(from) ? null : this.heartbeats.record(from, message);
     if (received === null) this.heartbeats.forget(from);
+    else this.catchUp.record(from, received, items);
     this.#earlierIncarnations.onPositions(message.positions);
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;

@@ -14,9 +14,9 @@ interface SynchronizationParts {
 }
 
 /**
- * Maintains `turn.isSynchronized`. A region that starts empty cannot know whether it is new or was rebuilt. It is
- * therefore not synchronized until it has caught up with another region, or an operator declares it the first region.
- * The flag is never cleared.
+ * Maintains `NodeContext.isSynchronized`. A region that starts empty cannot know whether it is new or was rebuilt. It is
+ * therefore not synchronized until it has caught up with a synchronized region or with all regions, or an operator declares it
+ * the first region. The flag is never cleared.
  *
  * Each node stores the flag itself and passes it to its peers. It is not part of the replicated state.
  */

@@ -1,6 +1,7 @@
 import { assertPresent, type RegionId } from '@skerry/base';
 import { isKnownTo } from '@skerry/crdt';
 import {
+  isTake,
   arrivalWaitMsMax,
   globalCallProblem,
   isReadStep,
@@ -24,7 +25,6 @@ import { hasMisses, isRemoteOnly, isRemoval, secondStepsOf, type Misses } from '
 import type { Places } from '../placement/places.ts';
 import { isMet } from '../regions/voters/quorums.ts';
 import type { Replica } from '../replica.ts';
-import { isTake } from '../state/transactions/takes.ts';
 import { isAtLeast, type ClusterVersion } from '../state/upgrades/cluster-version.ts';
 import type { SubRequest } from '../messages/peer-message.ts';
 import { refusalOfRelease } from '../global/admission.ts';

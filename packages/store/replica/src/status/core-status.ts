@@ -105,6 +105,11 @@ export class CoreStatus {
     return this.#parts.replicas.flatMap(({ proposals }) => proposals.housekeeping.stalls);
   }
 
+  /** False while the region has started empty, and may lack the cluster's data. */
+  get isSynchronized(): boolean {
+    return this.#nodeContext.isSynchronized;
+  }
+
   /** True until a region that started empty or was restored has caught up with another. A key that it lacks may then exist. */
   get awaitsOtherRegions(): boolean {
     return this.#parts.regions.synchronization.awaitsOtherRegions;

@@ -1,5 +1,5 @@
 import type { Operation, TxnOperation, ValueChange } from '@skerry/api';
-import { isTake } from '../state/transactions/takes.ts';
+import { isTake } from '@skerry/api';
 import { updateRequestOf } from '../state/values/write-request.ts';
 import { badRequest, type Refusal } from '../node/refusals.ts';
 

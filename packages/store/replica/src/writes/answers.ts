@@ -11,8 +11,7 @@ import type {
   ValueView,
   WriteOperation,
 } from '@skerry/api';
-import { hasSmallView } from '@skerry/api';
-import { isTake } from '../state/transactions/takes.ts';
+import { isTake, hasSmallView } from '@skerry/api';
 import { resultKeyOf } from '../state/result.ts';
 import type { KeyedAnswer } from '../node/core-api.ts';
 import { viewOf, deadlineField } from '../state/values/view.ts';

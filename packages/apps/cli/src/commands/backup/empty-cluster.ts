@@ -15,14 +15,17 @@ const useMode = 'Use --mode merge or --mode rewind';
 export async function requireEmptyCluster(invocation: Invocation, connect: CliContext['connect']): Promise<void> {
   const { db, terminal } = invocation;
   const signal = terminal.interrupted;
-  if (!(await isEmpty(invocation, { blocking: true })))
+  const regions = await db.regions({ signal });
+  const unsynchronized = regions.filter(({ synchronized }) => synchronized === false);
+  if (unsynchronized.length === 0 && !(await isEmpty(invocation, { blocking: true })))
     throw new CliError(`--as new needs an empty region, but this region has keys. ${useMode}`);
-  const linked = (await db.regions({ signal })).filter(({ state }) => state !== 'self' && state !== 'evicted');
+  const linked = regions.filter(({ state }) => state !== 'self' && state !== 'evicted');
   const findings = await Promise.all(linked.map((region) => inspect(region, { via: db, connect, signal })));
   const filled = linked.filter((_, at) => findings[at] === 'hasKeys').map(({ region }) => region);
   if (filled.length > 0)
     throw new CliError(`--as new needs empty regions, but there are keys in ${filled.join(', ')}. ${useMode}`);
   const problems = findings.flatMap((finding) => (typeof finding === 'string' ? [] : [finding.problem]));
+  problems.push(...unsynchronized.map(({ region }) => `${region} is not synchronized yet`));
   if (problems.length > 0)
     throw new CliError(
       `--as new cannot check that every linked region is empty: ${problems.join('; ')}. Nothing was changed. ` +
@@ -59,7 +62,7 @@ async function inspect(
       const page = await db.list('', { ...firstKey, blocking: false, timeoutMs: callTimeoutMs, signal });
       if (page.entries.length > 0) return 'hasKeys';
       if (!page.timeout && page.behind !== true) return 'empty';
-      problem = `${region} ${page.timeout ? 'has no quorum' : 'is not synchronized yet'}`;
+      problem = `${region} ${page.timeout ? 'has no quorum, or is not synchronized yet' : 'is not synchronized yet'}`;
     } catch (error) {
       problem = `${region}/${node.node}: ${missingNode(node, error, signal).problem}`;
     } finally {

@@ -65,6 +65,7 @@ export function chaosCommand(context: CliContext): Command {
     `
 Each command prints what it did. Commands that start nodes or heal links wait until those work again, unless you pass
 --no-wait. A rebuild also waits until the region votes again, if a majority of the voting regions can admit it.
+Nodes of several regions are rebuilt one region after another.
 
 Other regions relay the traffic of a cut link between two regions. To isolate a region, cut each of its links.
 
@@ -84,13 +85,20 @@ Examples:
       onRun<ChaosFlags>(context, command, async (flags, names) => {
         const report = reporterFor(flags, context);
         const state = requireRunning(flags, context);
-        for (const node of names) {
-          await sendControlRequest(state, { action, node });
-          if (!reviving.has(action)) report(pastTense[action], [node]);
+        const isRebuild = action === 'rebuild';
+        const groups = isRebuild ? byRegion(state, names) : [names];
+        for (const group of groups) {
+          for (const node of group) {
+            await sendControlRequest(state, { action, node });
+            if (!reviving.has(action)) report(pastTense[action], [node]);
+          }
+          if (!reviving.has(action)) continue;
+          const wait = flags.wait || group !== groups.at(-1);
+          const then = (): void => report(pastTense[action], group);
+          const code = await waitFor(group, { flags: { ...flags, wait }, context, isRebuild, then });
+          if (code !== exitCode.valid) return code;
         }
-        if (!reviving.has(action)) return exitCode.valid;
-        const then = (): void => report(pastTense[action], names);
-        return waitFor(names, { flags, context, isRebuild: action === 'rebuild', then });
+        return exitCode.valid;
       }),
     );
   }
@@ -145,6 +153,13 @@ Examples:
   chaos.addCommand(addNodeCommand(context));
   chaos.addCommand(removeNodeCommand(context));
   return chaos;
+}
+
+/** Regions are rebuilt one after another, because the voters could not admit a majority that has lost its data at once. */
+function byRegion(state: DevState, names: readonly string[]): (readonly string[])[] {
+  for (const name of names) findNode(state, name);
+  const groups = state.regions.map(({ nodes }) => names.filter((name) => nodes.some((node) => node.name === name)));
+  return groups.filter((group) => group.length > 0);
 }
 
 function addNodeCommand(context: CliContext): Command {

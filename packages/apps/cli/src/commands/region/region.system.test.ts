@@ -372,9 +372,31 @@ describe('region wait', () => {
     return cli.run(['region', 'wait', '--timeout', '700']);
   };
 
-  test('returns when all nodes and regions are up, and ignores an evicted region', async () => {
+  test('returns when all nodes and regions are up, and needs no link to an evicted region', async () => {
     const run = await wait([region('gone', 'evicted')], { links: [{ region: 'gone', up: false }] });
     expect([run.code, run.printed()]).toEqual([0, 'done\n']);
+  });
+
+  test('names an evicted region that does not respond instead of printing done, and waits for one that does', async () => {
+    const cli = await start(2);
+    await takeDown(cli, 'region-2');
+    await cli.line('region evict region-2 --yes');
+    expect(await cli.line('region wait')).toMatchObject({
+      code: 0,
+      out: 'all regions are up, except for the evicted region-2\n',
+    });
+    cli.adminUrls.set('region-2-1', await admin([], 'region-2-1'));
+    expect(await cli.line('region wait --timeout 300')).toMatchObject({
+      code: exitCode.timeout,
+      err: expect.stringContaining('region-2 runs, but has not rejoined yet') as unknown,
+    });
+  });
+
+  test('waits for a voter that does not count, and for a region that only other nodes know', async () => {
+    const votingRegions = { version: 1, voters: [{ region: 'region-1', counts: false }], pending: null };
+    const run = await wait([region('region-1', 'self'), region('new', 'up')], { votingRegions });
+    expect(run.code).toBe(exitCode.timeout);
+    expect(run.errors()).toMatch(/new has not joined every region.*its region does not vote yet/);
   });
 
   test('keeps trying while no node listens', async () => {

@@ -11,7 +11,7 @@ import { formatJson, visible } from '../../shared/output/format.ts';
 import { evictionPreview, regionsOnceSettled } from './eviction.ts';
 import { lockPrefixesOf, reassignmentText } from '../../shared/regions/lock-rules.ts';
 import { explainConditions, warnOfMissingLockRegion, warnOfUnseenRemoval, warnOfUnnamedRegions } from './warnings.ts';
-import { readinessProblems } from './not-up.ts';
+import { readinessOf } from './not-up.ts';
 import { requestOwnRegion } from '../../shared/regions/own-region.ts';
 import { fewRegionsMax, regionSummary } from '../../shared/regions/summary.ts';
 import { regionTable, type View, viewTable } from './table.ts';
@@ -298,8 +298,16 @@ function syncCommand(context: CliContext): Command {
 
 function waitCommand(context: CliContext): Command {
   const command = withConnection(new Command('wait'))
-    .description('wait until all nodes are up, and every region is synchronized and reaches all others')
-    .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 2m', parseDuration);
+    .description(
+      'wait until all nodes are up, and every region is synchronized, reaches all others, and counts if it is a voter',
+    )
+    .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 2m', parseDuration)
+    .addHelpText(
+      'after',
+      `
+The command does not wait for an evicted region whose nodes do not respond. It then exits with 0, but names that region
+instead of printing done.`,
+    );
   return onRetryingInvocation<ConnectionFlags & { timeout?: number }>(
     context,
     command,
@@ -315,11 +323,11 @@ function waitCommand(context: CliContext): Command {
           const regions = await db.regions({ signal }).catch(nullOnTimeout);
           if (regions !== null)
             down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
-          const problems =
+          const { problems, leftOut } =
             regions === null
-              ? [`${db.connection?.node ?? db.home} does not respond`]
-              : await readinessProblems(regions, { ...adminConnectionOf(context, invocation), signal });
-          if (problems.length === 0) return done(invocation);
+              ? { problems: [`${db.connection?.node ?? db.home} does not respond`], leftOut: [] }
+              : await readinessOf(regions, { ...adminConnectionOf(context, invocation), signal });
+          if (problems.length === 0) return leftOut.length === 0 ? done(invocation) : upExcept(invocation, leftOut);
           signal.throwIfAborted();
           const now = visible(problems.join('; '));
           if (now !== waiting) terminal.err(`Waiting: ${now}\n`);
@@ -334,6 +342,12 @@ function waitCommand(context: CliContext): Command {
       }
     },
   );
+}
+
+function upExcept({ terminal, output }: Invocation, evicted: readonly string[]): ExitCode {
+  const text = `all regions are up, except for the evicted ${evicted.join(', ')}\n`;
+  terminal.out(output === 'json' ? formatJson({ done: false, evicted }) : text);
+  return exitCode.valid;
 }
 
 /** A node that is starting on a busy machine can take longer than one call waits, which must not end the whole wait. */

@@ -65,7 +65,9 @@ Example:
       terminal.out(statusTable(replies.flatMap(rowsOf)));
       terminal.err(otherRegionsText(replies.map(({ reply }) => reply)));
       const { deliveryStatusText } = await import('../../delivery/shared/rollout/delivery-status.ts');
-      terminal.out(await deliveryStatusText(db, { hasQuorum: isAvailable, signal: terminal.interrupted }));
+      // An empty region would refuse the listings.
+      if (!replies.some(({ reply }) => 'notSynchronized' in reply && reply.notSynchronized !== null))
+        terminal.out(await deliveryStatusText(db, { hasQuorum: isAvailable, signal: terminal.interrupted }));
     }
     if (members.length === 0)
       terminal.err(

@@ -9,8 +9,6 @@ export interface ReceivedHeartbeat {
   readonly heartbeat: Heartbeat;
   readonly positions: ReadonlyMap<ReplicaId, number>;
   atMs: number;
-  /** The positions in the first heartbeat of the region's current log. Under load, the latest positions may never be reached. */
-  readonly firstPositions: ReadonlyMap<ReplicaId, number>;
 }
 
 /** The latest heartbeat that this node has received from each other region, for one partition. */
@@ -31,12 +29,7 @@ export class RegionHeartbeats {
     const known = this.#byRegion.get(from);
     if (known?.heartbeat === heartbeat) return Object.assign(known, { atMs: now.monoMs });
     const positions = new Map(heartbeat.positions.map(({ origin, applied }) => [origin, applied] as const));
-    const received = {
-      heartbeat,
-      positions,
-      atMs: now.monoMs,
-      firstPositions: known?.heartbeat.origin === heartbeat.origin ? known.firstPositions : positions,
-    };
+    const received = { heartbeat, positions, atMs: now.monoMs };
     this.#byRegion.set(from, received);
     if (known !== undefined && !covers(positions, known.positions)) this.#heads = null;
     for (const { origin, applied } of heartbeat.positions) {

@@ -55,6 +55,8 @@ export interface BeatItems {
   readonly retired?: RetiredReport | undefined;
   /** The logs whose next entry is on its way to the sender in parts. Regions that pull them from the sender keep waiting. */
   readonly arriving?: readonly ReplicaId[] | undefined;
+  /** False while the sender's region has started empty, and may lack the cluster's data. */
+  readonly isSynchronized?: boolean | undefined;
   /** Only partition 0 has this item and all that follow. */
   readonly nodes?: RegionDirectoryEntry['nodes'] | undefined;
   readonly regions?: readonly ReportedRegion[] | undefined;
@@ -132,6 +134,7 @@ export const beatItemTags: Tags<BeatItems> = {
   arriving: [31, list(replica)],
   slowLinks: [30, map(region, count)],
   payloads: [40, uint32],
+  isSynchronized: [70, bool],
 };
 
 export const beatFields: Fields<Beat> = {

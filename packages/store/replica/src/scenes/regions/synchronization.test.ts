@@ -82,6 +82,57 @@ describe('a region that starts empty', () => {
   });
 });
 
+describe('regions that are rebuilt together', () => {
+  function rebuild(world: RegionsWorld, regions: readonly string[]): void {
+    for (const region of regions) world.stopRegion(region);
+    for (const region of regions) {
+      for (const name of world.world(region).names) world.world(region).wipe(name);
+      world.startRegion(region);
+    }
+  }
+
+  it.each([{}, { partitionCount: 2, replication: 1 }])('do not synchronize only each other (%j)', (options) => {
+    const world = new RegionsWorld({ nodes: [1, 3, 1], ...options });
+    const flags = (): unknown[] => ['r2', 'r3'].flatMap((region) => synchronized(world, region));
+    world.awaitLeaders();
+    world.ask('r1', set('k', 'before'));
+    world.run(2_000);
+    world.stopRegion('r1');
+    rebuild(world, ['r2', 'r3']);
+    world.run(5_000);
+    expect(flags()).not.toContain(true);
+    world.startRegion('r1');
+    world.until(() => flags().every(Boolean));
+    expect(valueOf(world.ask('r3', get('k', false)))).toBe('before');
+  });
+
+  it('are synchronized once all regions are empty, and then have the blind writes of each other', () => {
+    const world = new RegionsWorld({ nodes: [1, 1, 1] });
+    world.stopRegion('r3');
+    world.run(3_000);
+    world.ask('r1', set('k', 'blind'));
+    expect(synchronized(world, 'r1')).toEqual([false]);
+    world.startRegion('r3');
+    world.until(() => synchronized(world, 'r3').every(Boolean));
+    expect(valueOf(world.ask('r3', get('k', false)))).toBe('blind');
+    world.until(() => world.regions.flatMap((region) => synchronized(world, region)).every(Boolean));
+  });
+
+  it('wait for the data of a retired log, which the first beats do not list', () => {
+    const world = rebuilt();
+    world.heal();
+    world.until(() => world.world('r1').core('n1').replicasForTests[0]?.state.header.retired !== undefined, 60_000);
+    world.run(10_000);
+    world.passes = (_, __, { kind }) => kind !== 'entries' && kind !== 'values';
+    rebuild(world, ['r2']);
+    world.run(5_000);
+    expect(synchronized(world, 'r2')).toEqual([false, false, false]);
+    world.passes = () => true;
+    world.until(() => synchronized(world, 'r2').every(Boolean), 60_000);
+    expect(valueOf(world.ask('r2', get('k', false)))).toBe('before');
+  });
+});
+
 it('a rebuilt region resets the watches and cursors from before the rebuild', () => {
   const world = new RegionsWorld({ nodes: [1, 3] });
   const watch = (cursor: string | null): Call =>

@@ -14,7 +14,7 @@ import {
   type Preparation,
   type TxnAttemptName,
 } from './cross-partition-txn.ts';
-import { isTake } from './takes.ts';
+import { isTake } from '@skerry/api';
 import { trailingWriteSet, type TxnWriteSet } from '../regions/write-set.ts';
 
 /** This partition's prepared part of a two-phase commit, which holds its locks until the transaction ends. */

@@ -1,4 +1,5 @@
 import {
+  isTake,
   hasSmallView,
   isReadStep,
   isRemovalStep,
@@ -27,7 +28,7 @@ import { txnResultBytes, type CommandErrorCode, type TxnResult } from '../result
 import { deadlineFieldOf, viewOf } from '../values/view.ts';
 import { prepareStep, requestOfStep, type StepTimes, type TriedSteps, type WriteStep } from './steps.ts';
 import { stampOfStep, type StepEffect } from './step-effects.ts';
-import { isTake, lastTakesOf } from './takes.ts';
+import { lastTakesOf } from './takes.ts';
 import { missOf } from '../regions/missed-removals.ts';
 import { remedyOf } from '../values/limit-remedies.ts';
 

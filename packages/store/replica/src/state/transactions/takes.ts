@@ -1,10 +1,7 @@
+import { isTake } from '@skerry/api';
 import type { CrossPartitionOperation } from './txn-layout.ts';
 
 /* The steps of a transaction that take from bounded counters. */
-
-export function isTake(step: CrossPartitionOperation): boolean {
-  return step.kind === 'update' && step.change.type === 'boundedCounter' && step.change.action === 'take';
-}
 
 /** The index of the last take from each key. */
 export function lastTakesOf(steps: readonly CrossPartitionOperation[]): Map<string, number> {
