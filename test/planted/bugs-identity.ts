@@ -1,6 +1,9 @@
 import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const lives = 'packages/store/replica/src/regions/lives';
+const catchUp = 'packages/store/replica/src/regions/beats/catch-up.ts';
+const synchronization = 'packages/store/replica/src/scenes/regions/synchronization.test.ts';
+const emptyRegion = 'packages/verification/testing/src/cluster/empty-region.test.ts';
 
 /** Faults in how regions, nodes and clients recognize each other. */
 export const identityBugs: readonly PlantedBug[] = [
@@ -116,6 +119,33 @@ export const identityBugs: readonly PlantedBug[] = [
     caughtBy: test(
       'packages/store/replica/src/scenes/quorum-guard.test.ts',
       'a paused node counts as down, although its connections are open',
+    ),
+  },
+  {
+    name: 'empty-regions-synchronize-each-other',
+    what: 'A rebuilt region counts as synchronized once it has caught up with another rebuilt one.',
+    edits: [{ file: catchUp, find: '?.isSynchronized === true', replace: '?.isSynchronized !== undefined' }],
+    caughtBy: test(synchronization, 'do not synchronize only each other (%j)'),
+  },
+  {
+    name: 'synchronized-without-retired-logs',
+    what: 'A rebuilt region takes positions without the retired logs for all that another region has.',
+    edits: [{ file: catchUp, find: 'retired?.logs.length === 0', replace: 'retired?.logs.length === -1' }],
+    caughtBy: test(synchronization, 'wait for the data of a retired log, which the first beats do not list'),
+  },
+  {
+    name: 'empty-region-decides-conditions',
+    what: 'An empty region accepts "create if absent", which replaces the value of the other regions.',
+    edits: [
+      {
+        file: 'packages/apps/node/src/requests/requests.ts',
+        find: 'dependsOnAbsence(verdict.request))',
+        replace: "dependsOnAbsence(verdict.request) && verdict.request.operation.kind !== 'swap')",
+      },
+    ],
+    caughtBy: test(
+      emptyRegion,
+      'an empty region refuses every call that would take a key for absent, and names declare-first',
     ),
   },
 ];

@@ -20,17 +20,18 @@ test('a region that copies a busy cluster shows partial transactions once it is 
   const ap = await cluster.connect('ap', { failover: false });
   cluster.heal();
 
-  const isWholeAfterWrite = async (): Promise<boolean> => {
+  const write = async (): Promise<void> => {
     await cluster.finish(eu.txn({ then: keys.map((set) => ({ set, value: String(cluster.nowMs) })) }));
     await cluster.advance(10);
+  };
+  const isWhole = async (): Promise<boolean> => {
     const { results } = await cluster.finish(ap.txn({ then: keys.map((get) => ({ get })) }));
     return new Set(results.map(({ value }) => value)).size === 1;
   };
-  let isWhole = true;
-  while (coreOf(cluster, 'ap-1').status.regions()[0]?.synchronized !== true) isWhole = await isWholeAfterWrite();
-  expect(isWhole).toBe(false);
+  while (!coreOf(cluster, 'ap-1').status.isSynchronized) await write();
+  expect(await isWhole()).toBe(false);
 
   const cli = new TestCli(cluster, eu);
   for (const home of ['us', 'eu']) expect(await cli.line(`${sync} --home ${home}`)).toMatchObject({ code: 0 });
-  for (let step = 0; step < 30; step++) expect(await isWholeAfterWrite()).toBe(true);
+  for (let step = 0; step < 30; step++) expect(await write().then(isWhole)).toBe(true);
 });

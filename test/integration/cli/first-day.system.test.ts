@@ -7,13 +7,21 @@ import { expect, onTestFinished, test } from 'vitest';
 import { cleanedUp, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { Cluster } from '../../support/harness/cluster.ts';
 import { skerry } from '../../support/harness/in-process.ts';
+import { exceptSynchronization, untilReady } from '../../support/harness/readiness.ts';
+import type { Region } from '../../support/harness/region.ts';
 
-test('two new regions work although the third has never run, and say what they wait for', async () => {
+function untilStarted({ name, nodes }: Region): Promise<void> {
+  return untilReady(name, () => nodes[0]!.readiness().then(exceptSynchronization));
+}
+
+test('two new regions work once one is declared the first, although the third has never run, and say what they wait for', async () => {
   const started = cleanedUp(await Cluster.plan({ sizes: [1, 1, 1] })).regions.slice(0, 2);
   for (const region of started) region.found();
-  for (const region of started) await region.ready();
+  await untilStarted(started[0]!);
   const endpoint = started[0]!.nodes[0]!.clientUrl;
   const run = (line: string) => skerry(endpoint, line.split(' '));
+  expect(await run('region declare-first')).toMatchObject({ code: 0 });
+  for (const region of started) await region.ready();
   const db = await connect({ endpoints: [endpoint] });
   onTestFinished(() => db.close());
   const missing = /region-3 has not connected; .*skerry region evict region-3 --force/;
@@ -33,15 +41,13 @@ test('two new regions work although the third has never run, and say what they w
   expect((await db.get('app/app.json')).value).not.toBeNull();
 });
 
-test('a new region that is alone says why it has no rollouts, and continues by the steps of the manual', async () => {
+test('a new region that is alone says why it refuses calls, and continues by the steps of the manual', async () => {
   const [region] = cleanedUp(await Cluster.plan({ sizes: [1, 1] })).regions;
   region!.found();
-  await region!.ready();
+  await untilStarted(region!);
   const run = (line: string) => skerry(region!.nodes[0]!.clientUrl, line.split(' '));
-  const source = temporaryDirectory();
-  writeFileSync(join(source, 'app.json'), '{}');
-  for (const line of ['rollout ls', `apply ${source} --prefix app/ --stages 100% --bake 1s`])
-    expect((await run(line)).err, line).toContain('until it has caught up with another region');
+  for (const line of ['kv ls', 'kv swap k v --absent'])
+    expect((await run(`${line} --timeout 300`)).err, line).toContain('run skerry region declare-first');
   expect((await run('upgrade status')).out).toContain('evict it, and run: skerry upgrade finalize');
   const steps = ['region evict region-2 --force --yes', 'region declare-first', 'upgrade finalize'];
   for (const line of [...steps, 'rollout ls', 'kv set k v --wait-regions majority'])

@@ -58,10 +58,10 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   NOT_SYNCHRONIZED: [
     {
-      what: 'the readiness check of a region that has never reached its peer',
+      what: 'a missing key in a region that has never reached its peer',
       on: { config: { regions: [{ region: 'region-2', urls: ['ws://127.0.0.1:9'] }] } },
-      provoke: (node) => problemOf(`${node.server.adminUrl}/readyz?mode=synced`),
-      counted: 'admin_request_errors_total',
+      provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/none`),
+      counted,
     },
   ],
   IDEMPOTENCY_KEY_REUSED: [

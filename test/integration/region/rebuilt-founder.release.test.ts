@@ -33,7 +33,7 @@ test('I19, I20: the first region of a cluster, rebuilt without its data, is no m
   };
   const start = async (region: TestRegion, settings = {}): Promise<void> => {
     await region.found({ n1: settings });
-    await region.ready();
+    await region.readyUnsynchronized();
   };
   const [r1, r2, r3] = [await plan('r1'), await plan('r2'), await plan('r3')];
   await start(r1);

@@ -36,23 +36,28 @@ test('local reads report their staleness, and maxStalenessMs rejects them on a p
   }
 });
 
-test('a new region that cannot reach its only peer region flags reads as "behind" until an operator runs region declare-first', async () => {
+test('a new region that cannot reach its only peer region refuses to report a key as missing until an operator runs region declare-first', async () => {
   const absent = await TestRegion.plan(['x']);
   onTestFinished(() => absent.stop());
   const regions = [{ region: 'region-2', urls: [`ws://127.0.0.1:${absent.node('x').ports[1]}`] }];
   const region = await TestRegion.start(['a'], { regions });
   onTestFinished(() => region.stop());
-  await region.untilReady('a');
+  await region.readyUnsynchronized();
   // A node is ready only once its region knows its addresses, which commands need to reach it.
   const listed = await fetch(`${region.running()[0]?.server.adminUrl}/admin/members`);
   expect(await listed.json()).toMatchObject({ members: [{ node: 'a', peerUrl: expect.stringMatching(/^ws:/) }] });
   const db = await connect({ endpoints: region.running().map(({ server }) => server.clientUrl) });
   onTestFinished(() => db.close());
-  expect(await db.get('k')).toMatchObject({ valid: true, value: null, behind: true });
-  expect(await db.list('')).toMatchObject({ entries: [], behind: true });
-  expect((await skerry(endpointOf(region, 'a'), ['get', 'k'])).err).toMatch(/^Warning: .* is behind/);
-  expect(await region.readiness('a', 'synced')).toMatchObject({ status: 503 });
+  const run = (line: string) => skerry(endpointOf(region, 'a'), line.split(' '));
+  expect(await run('get k --timeout 300')).toMatchObject({ out: '', err: expect.stringContaining('declare-first') });
+  expect((await run('get k --local')).err).toMatch(/^Warning: .* is behind/);
+  expect((await run('status')).err).toMatch(/started empty .* skerry region declare-first/);
+  const statuses = async (): Promise<number[]> =>
+    Promise.all(
+      ['consistent', 'synced', 'local', 'rolling'].map(async (mode) => (await region.readiness('a', mode)).status),
+    );
+  await expect.poll(statuses).toEqual([503, 503, 200, 200]);
   expect(await skerry(endpointOf(region, 'a'), ['region', 'declare-first'])).toMatchObject({ code: 0, err: '' });
   expect(await db.get('k')).not.toHaveProperty('behind');
-  expect(await region.readiness('a', 'synced')).toMatchObject({ status: 200 });
+  expect(await statuses()).toEqual([200, 200, 200, 200]);
 });

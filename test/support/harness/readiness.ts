@@ -21,6 +21,11 @@ export async function readinessOf(adminUrl: string, mode = 'consistent', init: R
   }
 }
 
+/** Counts a node as ready if only its region's synchronization is missing, for which the test must first start other regions. */
+export function exceptSynchronization(readiness: Readiness): Readiness {
+  return readiness.detail.includes('has not synchronized') ? { ...readiness, status: 200 } : readiness;
+}
+
 /** Polls until a node is ready. After `timeoutMs`, throws an error with the node's last reason. */
 export async function untilReady(name: string, query: () => Promise<Readiness>, timeoutMs = 60_000): Promise<void> {
   const startMs = performance.now();

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { GrpcClient } from '../../../../store/etcd/src/testing/grpc-client.ts';
 import { base64 } from '../../../../store/etcd/src/testing/reflection.ts';
 import { freePorts } from '../../../../../test/support/ports.ts';
-import { SecureRegion } from '../testing/secure-region.ts';
+import { bootstrapToken, SecureRegion } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';
 
 /* Each port of a region that started empty, and whose only other region is down. */
@@ -37,6 +37,38 @@ async function responses(): Promise<Record<string, unknown>> {
   };
 }
 
+test('every port refuses conditions and reads that find nothing with a status to retry, and accepts blind writes', async () => {
+  const headers = { authorization: `Bearer ${bootstrapToken}`, connection: 'close' };
+  const refusal = (status: number): unknown => [status, expect.stringContaining('skerry region declare-first')];
+  const send = async (url: string, init: RequestInit = {}): Promise<unknown> => {
+    const response = await fetch(url, { ...init, headers: { ...headers, ...init.headers } });
+    return [response.status, await response.text()];
+  };
+  const [http, consul] = [secure.server.clientUrl.replace('ws:', 'http:'), secure.server.consulUrl];
+  const put = { method: 'PUT', body: 'v' };
+  expect(await send(`${http}/v1/kv/absent`)).toEqual(refusal(503));
+  expect(await send(`${http}/v1/kv/absent`, { ...put, headers: { 'if-none-match': '*' } })).toEqual(refusal(503));
+  expect(await send(`${http}/v1/kv/blind`, put)).toEqual([200, expect.stringContaining('"behind":true')]);
+
+  await until('the history is on', async () => ((await send(`${consul}/v1/kv/blind`)) as number[])[0] === 200);
+  for (const path of ['absent', 'b?recurse']) expect(await send(`${consul}/v1/kv/${path}`)).toEqual(refusal(500));
+  expect(await send(`${consul}/v1/kv/absent?cas=0`, put)).toEqual(refusal(500));
+  expect(await send(`${consul}/v1/kv/absent?stale`)).toEqual([404, '']);
+  expect(await send(`${consul}/v1/kv/blind`, put)).toEqual([200, 'true']);
+
+  const call = (method: string, request: object) => etcd.call(method, request, { token: bootstrapToken });
+  const [key, unavailable] = [
+    base64('absent'),
+    { code: 14, message: expect.stringContaining('declare-first') as unknown },
+  ];
+  expect(await call('Range', { key })).toMatchObject(unavailable);
+  const create = { compare: [{ key, target: 'CREATE', create_revision: '0' }], success: [{ request_put: { key } }] };
+  expect(await call('Txn', create)).toMatchObject(unavailable);
+  expect(await call('Range', { key, serializable: true })).toMatchObject({ code: 0 });
+  for (const method of ['Put', 'Range'])
+    expect(await call(method, { key: base64('blind') })).toMatchObject({ code: 0 });
+});
+
 test('every port tells an unknown token to retry until the region is synchronized, and refuses it afterwards', async () => {
   const [invalidArgument, unavailable, unauthenticated] = [3, 14, 16];
   expect(await responses()).toEqual({
@@ -49,7 +81,7 @@ test('every port tells an unknown token to retry until the region is synchronize
   });
   await expect(secure.connect(token)).rejects.toThrow('503');
   const known = await secure.token('shop', [{ prefix: '', allow: ['read'] }]);
-  expect((await secure.http('GET /v1/kv/k', { token: known })).status).toBe(200);
+  expect((await secure.http('GET /v1/kv/k?consistent=false', { token: known })).status).toBe(200);
 
   await secure.http('POST /admin/regions', { body: { first: true }, port: 'admin' });
   await until('the token is refused', async () => (await secure.http('GET /v1/kv/k', { token })).status === 401);

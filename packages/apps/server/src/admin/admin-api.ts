@@ -218,9 +218,9 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     if (needsQuorum) requireLeaders(status(), started()?.mesh.peersWithLostData() ?? []);
     if (needsQuorum && !(await options.hasCaughtUp()))
       throw new HttpError('NO_LEADER', 'the node is catching up with the region');
+    if (needsQuorum) requireAnnounced(config.node, options.regions());
     const why = notSynchronized(options.regions());
     if (needsQuorum && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
-    if (needsQuorum) requireAnnounced(config.node, options.regions());
     // A lagging or unreachable region does not affect this node's readiness.
     const regions = regionHealth(options.regions());
     return {

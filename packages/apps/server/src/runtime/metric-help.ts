@@ -175,7 +175,7 @@ export const metricGroups: readonly MetricGroup[] = [
       region_unconfirmed_age_seconds: 'Age of the oldest write that remote_region has not confirmed; NaN if unknown.',
       cluster_version:
         'The minor number of the release whose formats the region writes. It is 8 once the upgrade to 0.8 is finalized.',
-      region_synchronized: '0 while a region that started empty has not caught up with another region.',
+      region_synchronized: '0 while a region that started empty may lack the data of the other regions.',
       region_strangers: 'Regions that this node keeps refusing because they belong to a separate cluster.',
       region_duplicates: 'Regions that keep being refused, here or by others, because two regions have one name.',
       region_removed: "1 if this node's region was removed from the cluster, and refuses writes.",

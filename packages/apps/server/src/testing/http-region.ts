@@ -49,6 +49,7 @@ export class HttpRegion {
     const state = async (): Promise<unknown> =>
       (await this.secure.http('GET /admin/upgrade', { port: 'admin' })).body['state'];
     await until('the cluster to be finalized', async () => (await state()) === 'finalized');
+    await this.secure.region.ready();
   }
 
   stop(): Promise<void> {

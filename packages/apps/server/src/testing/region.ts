@@ -1,4 +1,9 @@
-import { readinessOf, untilReady, type Readiness } from '../../../../../test/support/harness/readiness.ts';
+import {
+  exceptSynchronization,
+  readinessOf,
+  untilReady,
+  type Readiness,
+} from '../../../../../test/support/harness/readiness.ts';
 import {
   inProcessSettings,
   nodeSettings,
@@ -127,6 +132,12 @@ export class TestRegion {
   /** Waits until all running nodes serve consistent calls. */
   async ready(): Promise<void> {
     for (const { name } of this.running()) await this.untilReady(name);
+  }
+
+  /** Like {@link ready}, for a region that cannot reach its other regions yet. */
+  async readyUnsynchronized(): Promise<void> {
+    for (const { name } of this.running())
+      await untilReady(name, () => this.readiness(name).then(exceptSynchronization));
   }
 
   async set(

@@ -73,7 +73,7 @@ export class SecureRegion {
 
   static async start(names: readonly string[], options: Readonly<Record<string, unknown>>): Promise<SecureRegion> {
     const region = await TestRegion.start(names, { bootstrapToken, ...options });
-    await region.ready();
+    await region.readyUnsynchronized();
     return new SecureRegion(region);
   }
 

@@ -1,5 +1,5 @@
 /* What the clients of a region that has started empty see (I40). */
-import type { Client } from '@skerry/client';
+import { connectWith, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { startVirtualCluster, type VirtualCluster } from './virtual-cluster.ts';
 
@@ -23,6 +23,14 @@ async function startEmpty(cluster: VirtualCluster): Promise<void> {
   }
   cluster.cutReplication('eu');
   await cluster.restart('eu');
+}
+
+/** The empty region cannot announce the nodes of the others, so the client needs their endpoints. */
+async function connectWithAllEndpoints(cluster: VirtualCluster): Promise<Client> {
+  const endpoints = ['eu', 'us'].flatMap((region) => cluster.endpoints(region));
+  const db = await cluster.finish(connectWith(cluster.host('eu'), { endpoints, region: 'eu' }));
+  onTestFinished(() => cluster.finish(db.close()));
+  return db;
 }
 
 test('an empty region refuses every call that would take a key for absent, and names declare-first', async () => {
@@ -75,7 +83,7 @@ test.for(['before', 'after'])(
     const { cluster } = await start();
     const early = when === 'before' ? await cluster.connect('eu') : null;
     await startEmpty(cluster);
-    const eu = early ?? (await cluster.connect('eu'));
+    const eu = early ?? (await connectWithAllEndpoints(cluster));
     const elsewhere = expect.not.stringMatching('eu') as unknown;
     expect(await cluster.finish(eu.get('plan'))).toMatchObject({ value: 'real', region: elsewhere });
     expect(await cluster.finish(eu.swap('plan', 'default', null))).toMatchObject({ outcome: 'refused', value: 'real' });

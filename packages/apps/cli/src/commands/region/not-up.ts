@@ -67,13 +67,15 @@ function problemsOf(status: DetailedNodeStatus, expected: Expected): string[] {
   ]);
   const members = new Set([...expected.members, ...partitions.flatMap(({ voters }) => voters)]);
   const own = regions.find(({ state }) => state === 'self');
-  const vote = status.votingRegions?.voters.find(({ region }) => region === own?.region);
+  const hasVote = status.votingRegions?.voters.some(({ region, counts }) => counts && region === own?.region);
   return [
     ...partitions.flatMap(({ partition, quorum }) => (quorum ? [] : [`partition ${partition} has no leader`])),
     ...[...members].flatMap((peer) => (peer === node || peers.includes(peer) ? [] : [`not connected to ${peer}`])),
     ...Array.from(down, (region) => `the link to ${region} is down${linkError === null ? '' : ` (${linkError})`}`),
     ...up.flatMap((region) => (expected.regions.includes(region) ? [] : [`${region} has not joined every region`])),
     ...(own?.synchronized === false ? ['not synchronized'] : []),
-    ...(vote?.counts === false ? ['its region does not vote yet; skerry region ls shows why'] : []),
+    ...(hasVote === false && own?.nonVoting !== true
+      ? ['its region does not vote yet; skerry region ls shows why']
+      : []),
   ];
 }

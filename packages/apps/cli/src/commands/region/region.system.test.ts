@@ -203,8 +203,9 @@ describe('with many regions, one of which is reachable only through another', ()
   });
 
   test('region wait does not wait for the direct link of a relayed region', async () => {
-    const regions = [region('region-1', 'self'), region('r3', 'up', { indirect })];
-    const cli = await start(1, { regions, links: [{ region: 'r3', up: false }] });
+    const regions = [region('region-1', 'self'), region('region-2', 'up', { indirect })];
+    const cli = await start(2, { regions, links: [{ region: 'region-2', up: false }] });
+    cli.adminUrls.set('region-2-1', await admin([region('region-2', 'self'), region('region-1', 'up')], 'region-2-1'));
     expect((await cli.line('region wait --timeout 2s')).code).toBe(exitCode.valid);
   });
 });

@@ -299,7 +299,7 @@ function syncCommand(context: CliContext): Command {
 function waitCommand(context: CliContext): Command {
   const command = withConnection(new Command('wait'))
     .description(
-      'wait until all nodes are up, and every region is synchronized, reaches all others, and counts if it is a voter',
+      'wait until all nodes are up, and every region is synchronized, reaches all others, and votes if it should',
     )
     .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 2m', parseDuration)
     .addHelpText(

@@ -10,6 +10,7 @@ import type { ClientInvocation } from '../cluster/client-invocation.ts';
 import type { Credentials } from '../cluster/credentials.ts';
 import type { OutputFormat } from '../output/format.ts';
 import { keyFromArgument } from '../output/key-text.ts';
+import { explainIfUnsynchronized } from '../regions/unsynchronized.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import { originWarnings } from './origin-warnings.ts';
 import { allEndpointsOf, homeRegionOf, resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
@@ -309,7 +310,12 @@ export async function runInvocation(
   });
   const checkOrigin = originWarnings(db, terminal, { isGlobal: flags.waitRegions === 'global' });
   try {
-    return await body({ db, checkOrigin, terminal, output, home, isDevCluster }, performance.now() - startedMs);
+    const code = await body({ db, checkOrigin, terminal, output, home, isDevCluster }, performance.now() - startedMs);
+    if (code === exitCode.timeout) await explainIfUnsynchronized(db, terminal);
+    return code;
+  } catch (error) {
+    if (error instanceof CliError && error.code === exitCode.timeout) await explainIfUnsynchronized(db, terminal);
+    throw error;
   } finally {
     await db.close({ force: true });
   }

@@ -22,10 +22,11 @@ export function originWarnings(
   };
 }
 
-function otherRegionText({ home, failover, knownRegions }: Client, region: string): string {
+function otherRegionText({ home, failover, knownRegions, connection }: Client, region: string): string {
   const known: readonly string[] = knownRegions.map((each) => each.region);
   if (!known.includes(home))
     return `no region named ${home} is known at a usable address, so this response comes from ${region} (known regions: ${known.toSorted().join(', ')})`;
   const hint = failover ? `use --no-failover to wait for ${home}` : '--no-failover does not apply to --local';
-  return `${home} is unreachable, so this response comes from ${region} (${hint})`;
+  const state = connection?.region === home ? 'has not caught up' : 'is unreachable';
+  return `${home} ${state}, so this response comes from ${region} (${hint})`;
 }

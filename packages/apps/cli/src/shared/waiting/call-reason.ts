@@ -4,6 +4,7 @@ import { lagMsMax } from '../cluster/lag.ts';
 import type { Answered } from '../cluster/results.ts';
 import type { Invocation } from '../invocation/command.ts';
 import { visible } from '../output/format.ts';
+import { whyUnsynchronized } from '../regions/unsynchronized.ts';
 
 /** A healthy node responds to these requests well within this time. */
 const question = { timeoutMs: 1_000 };
@@ -22,6 +23,8 @@ export async function whyCallWaits(db: Client, call: OpenCall): Promise<string> 
   if (status === null) return `${connection.node} does not respond; see skerry status`;
   if (call.operation.consistent !== false && !status.partitions.every(({ quorum }) => quorum))
     return `${status.node} has no quorum, and the call needs one; see skerry status`;
+  const unsynchronized = call.operation.consistent === false ? null : whyUnsynchronized(regions);
+  if (unsynchronized !== null) return unsynchronized;
   if (call.regions !== undefined) return whyRegionsAreMissing(call.regions, regions, voters);
   const down = namesOf(regions, isDown);
   const context = down.length === 0 ? '' : `, and cannot reach ${down.join(', ')}`;
@@ -38,7 +41,7 @@ export async function explainGlobalTimeout(
     db.regions(question).catch(() => []),
     db.voters({ ...question, blocking: false }).catch(() => null),
   ]);
-  if (voters === null) return;
+  if (voters === null || whyUnsynchronized(regions) !== null) return;
   const down = namesOf(regions, isDown).filter((name) => voters.voters.some(({ region }) => region === name));
   if (voters.version > 0 && 2 * down.length < voters.voters.length) return;
   terminal.err(`${visible(whyRegionsAreMissing('global', regions, voters))}\n`);
