@@ -396,7 +396,7 @@ export const oneWinnerBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${client}/dispatch/dispatcher.ts`,
-        find: 'entry.request.mayMove === true ?',
+        find: 'mayLeaveRegion(entry) ?',
         replace: 'entry.request.mayMove === undefined ?',
       },
     ],

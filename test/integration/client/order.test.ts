@@ -127,7 +127,7 @@ describe("a write that follows this client's delete, but is not later by the cli
     await cluster.finish(cluster.rebuild('eu'));
     const db = await cluster.connect('eu');
     await deleteAndSet(cluster, () => db.delete('k', { consistent: false }));
-    await expectFound(cluster, db);
+    expect(await cluster.finish(db.get('k'))).toMatchObject({ ...found, behind: true });
   });
 
   test('is read, and refuses a swap, in a region that lacks other writes of the session', async () => {
@@ -176,6 +176,7 @@ test('a local read in a region that lacks a key does not make the client take it
   await cluster.finish(cluster.rebuild('eu'));
   await cluster.advance(2_000);
   expect(await cluster.finish(db.get('k', { consistent: false }))).toMatchObject({ value: null, behind: true });
+  for (const { node } of cluster.regions[0]?.machines.values() ?? []) node?.loop?.declareFirstRegion();
   await expect(cluster.finish(db.get('k'))).rejects.toMatchObject({ code: 'BEHIND' });
 });
 

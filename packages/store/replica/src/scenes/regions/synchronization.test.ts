@@ -123,7 +123,7 @@ describe('regions that are rebuilt together', () => {
     world.heal();
     world.until(() => world.world('r1').core('n1').replicasForTests[0]?.state.header.retired !== undefined, 60_000);
     world.run(10_000);
-    world.passes = (_, __, { kind }) => kind !== 'entries' && kind !== 'values';
+    world.passes = (from, _, { kind }) => kind !== 'values' && (from === 'r1' || kind !== 'beat');
     rebuild(world, ['r2']);
     world.run(5_000);
     expect(synchronized(world, 'r2')).toEqual([false, false, false]);
