@@ -174,9 +174,9 @@ test('a local read in a region that lacks a key does not make the client take it
   await cluster.converged();
   cluster.stop('us');
   await cluster.finish(cluster.rebuild('eu'));
+  for (const { node } of cluster.regions[0]?.machines.values() ?? []) node?.loop?.declareFirstRegion();
   await cluster.advance(2_000);
   expect(await cluster.finish(db.get('k', { consistent: false }))).toMatchObject({ value: null, behind: true });
-  for (const { node } of cluster.regions[0]?.machines.values() ?? []) node?.loop?.declareFirstRegion();
   await expect(cluster.finish(db.get('k'))).rejects.toMatchObject({ code: 'BEHIND' });
 });
 

@@ -2,7 +2,7 @@ import type { Hold } from '@skerry/recipes';
 import type { RunViolation } from '../violation.ts';
 import { Stock } from './stock.ts';
 import type { Reach } from './reach.ts';
-import type { User } from './user.ts';
+import type { AwayCall, User } from './user.ts';
 
 interface Held {
   readonly user: User;
@@ -36,8 +36,8 @@ export class Evidence {
   }
 
   /** Records that a region other than the client's home region served a consistent call. */
-  away(user: User, what: string, region: string): void {
-    if (!this.#reach.wasGone(user.name, user.home))
+  away(user: User, { what, region, sinceMs }: AwayCall): void {
+    if (!this.#reach.wasGone(user.name, user.home) && !this.#reach.wasUnsynchronized(user.home, sinceMs))
       this.#say(
         'home',
         user,

@@ -14,6 +14,8 @@ export class Reach {
   /** The first and the latest look at which a region could not respond to a user, in its present outage. */
   readonly #outages: Map<string, { readonly firstMs: number; readonly lastMs: number }> = new Map();
   readonly #gone: Set<string> = new Set();
+  /** By region, the latest look at which one of its nodes was not synchronized. */
+  readonly #unsynchronizedMs: Map<number, number> = new Map();
 
   constructor(system: System) {
     this.#system = system;
@@ -30,6 +32,11 @@ export class Reach {
     return this.#gone.has(`${user} ${region}`);
   }
 
+  /** Whether a node of the region may have refused a call that began at `sinceMs`, because it had started empty (I40). */
+  wasUnsynchronized(region: number, sinceMs: number): boolean {
+    return (this.#unsynchronizedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= sinceMs - lookEveryMs;
+  }
+
   /** Returns true if another region has evicted this region, which may still be running. */
   wasEvicted(region: number): boolean {
     const world = this.#system.worlds[region];
@@ -40,6 +47,9 @@ export class Reach {
     const { queue, worlds } = this.#system;
     queue.after(lookEveryMs, () => this.#look());
     const isAwake = worlds.map(({ machines }) => [...machines.values()].some(({ isUp, paused }) => isUp && !paused));
+    for (const [region, { machines }] of worlds.entries())
+      if ([...machines.values()].some(({ core }) => core?.status.isSynchronized === false))
+        this.#unsynchronizedMs.set(region, queue.nowMs);
     for (const [user, roads] of this.#roads) {
       for (const [region, { to, from }] of roads.entries()) {
         const name = `${user} ${region}`;

@@ -5,13 +5,21 @@ import type { UserProcess } from '@skerry/testing/internal';
 import type { Counts } from '../clients/caller.ts';
 import type { Entry, Journal } from '../clients/journal.ts';
 
+/** A consistent call that another region than the user's home has served. */
+export interface AwayCall {
+  readonly what: string;
+  readonly region: string;
+  readonly sinceMs: number;
+}
+
 /** The state that all users of a run share. */
 export interface UserLoad {
   readonly journal: Journal;
   readonly counts: Counts;
   readonly regions: readonly string[];
   /** Called when a region other than the user's home region served a call. */
-  readonly onAway: (user: User, what: string, region: string) => void;
+  readonly onAway: (user: User, call: AwayCall) => void;
+  readonly nowMs: () => number;
   /** Called when a call with default options resolved without having done its job (I39). */
   readonly onUndone: (user: User, what: string) => void;
 }
@@ -81,6 +89,7 @@ export class User {
     return this.during(async () => {
       const before = this.db.connection?.region ?? null;
       const session = this.session.name;
+      const sinceMs = this.load.nowMs();
       const entry = journal.invoke(session, input, { consistent, region: -1 });
       try {
         const response: Answered = await make();
@@ -88,7 +97,8 @@ export class User {
         entry.region = region === null ? -1 : regions.indexOf(region);
         if (response.timeout) this.load.onUndone(this, `got a timeout from ${input.op}`);
         end(journal, entry, session === this.session.name ? response : { ...response, behind: true });
-        if (consistent && region !== null && region !== regions[this.home]) onAway(this, input.op, region);
+        if (consistent && region !== null && region !== regions[this.home])
+          onAway(this, { what: input.op, region, sinceMs });
         return response;
       } catch (error) {
         if (!(error instanceof SkerryError)) throw error;

@@ -189,6 +189,7 @@ export class Users {
         journal: this.#journal,
         counts: this.#counts,
         regions: this.#system.worlds.map(({ region }) => region),
+        nowMs: () => this.#system.queue.nowMs,
         onAway: (...away) => this.#evidence.away(...away),
         onUndone: (...undone) => this.#evidence.brokeDefaults(...undone),
       },

@@ -119,7 +119,8 @@ describe('regions that are rebuilt together', () => {
   });
 
   it('wait for the data of a retired log, which the first beats do not list', () => {
-    const world = rebuilt();
+    // The link's logs still have the entries that r1 has trimmed, so anti-entropy does not start at once.
+    const world = rebuilt({ linkHasLog: true });
     world.heal();
     world.until(() => world.world('r1').core('n1').replicasForTests[0]?.state.header.retired !== undefined, 60_000);
     world.run(10_000);
