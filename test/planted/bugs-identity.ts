@@ -128,12 +128,6 @@ export const identityBugs: readonly PlantedBug[] = [
     caughtBy: test(synchronization, 'do not synchronize only each other (%j)'),
   },
   {
-    name: 'synchronized-without-retired-logs',
-    what: 'A rebuilt region takes positions without the retired logs for all that another region has.',
-    edits: [{ file: catchUp, find: 'retired?.logs.length === 0', replace: 'retired?.logs.length === -1' }],
-    caughtBy: test(synchronization, 'wait for the data of a retired log, which the first beats do not list'),
-  },
-  {
     name: 'empty-region-decides-conditions',
     what: 'An empty region accepts "create if absent", which replaces the value of the other regions.',
     edits: [

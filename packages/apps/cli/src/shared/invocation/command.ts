@@ -10,7 +10,7 @@ import type { ClientInvocation } from '../cluster/client-invocation.ts';
 import type { Credentials } from '../cluster/credentials.ts';
 import type { OutputFormat } from '../output/format.ts';
 import { keyFromArgument } from '../output/key-text.ts';
-import { explainIfUnsynchronized } from '../regions/unsynchronized.ts';
+import { explainIfUnsynchronized } from '../cluster/unsynchronized.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import { originWarnings } from './origin-warnings.ts';
 import { allEndpointsOf, homeRegionOf, resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';

@@ -4,7 +4,7 @@ import { lagMsMax } from '../cluster/lag.ts';
 import type { Answered } from '../cluster/results.ts';
 import type { Invocation } from '../invocation/command.ts';
 import { visible } from '../output/format.ts';
-import { whyUnsynchronized } from '../regions/unsynchronized.ts';
+import { whyUnsynchronized } from '../cluster/unsynchronized.ts';
 
 /** A healthy node responds to these requests well within this time. */
 const question = { timeoutMs: 1_000 };

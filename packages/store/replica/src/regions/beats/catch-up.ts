@@ -1,6 +1,5 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { ReplicaContext } from '../../group/replica-context.ts';
-import { retiredChecksum } from '../../state/regions/retired-logs.ts';
 import type { BeatItems } from '../frames/beat-message.ts';
 import type { ReceivedHeartbeat, RegionHeartbeats } from './region-heartbeats.ts';
 
@@ -23,14 +22,10 @@ export class CatchUp {
   }
 
   /** A region of 0.8 does not report whether it is synchronized, and counts as such. */
-  record(from: RegionId, { heartbeat, positions }: ReceivedHeartbeat, items: BeatItems): void {
-    const { isSynchronized = true, retired } = items;
+  record(from: RegionId, { heartbeat, positions }: ReceivedHeartbeat, { isSynchronized = true }: BeatItems): void {
     const known = this.#targets.get(from);
     if (known?.origin === heartbeat.origin && known.isSynchronized === isSynchronized) return;
-    // The positions omit the sender's retired logs until it has noticed that this region lacks them.
-    const omitsLogs = retired?.logs.length === 0 && retired.checksum !== retiredChecksum(this.#replica.state.header);
-    if (omitsLogs) this.#targets.delete(from);
-    else this.#targets.set(from, { origin: heartbeat.origin, isSynchronized, positions });
+    this.#targets.set(from, { origin: heartbeat.origin, isSynchronized, positions });
   }
 
   /**

@@ -117,21 +117,6 @@ describe('regions that are rebuilt together', () => {
     expect(valueOf(world.ask('r3', get('k', false)))).toBe('blind');
     world.until(() => world.regions.flatMap((region) => synchronized(world, region)).every(Boolean));
   });
-
-  it('wait for the data of a retired log, which the first beats do not list', () => {
-    // The link's logs still have the entries that r1 has trimmed, so anti-entropy does not start at once.
-    const world = rebuilt({ linkHasLog: true });
-    world.heal();
-    world.until(() => world.world('r1').core('n1').replicasForTests[0]?.state.header.retired !== undefined, 60_000);
-    world.run(10_000);
-    world.passes = (from, _, { kind }) => kind !== 'values' && (from === 'r1' || kind !== 'beat');
-    rebuild(world, ['r2']);
-    world.run(5_000);
-    expect(synchronized(world, 'r2')).toEqual([false, false, false]);
-    world.passes = () => true;
-    world.until(() => synchronized(world, 'r2').every(Boolean), 60_000);
-    expect(valueOf(world.ask('r2', get('k', false)))).toBe('before');
-  });
 });
 
 it('a rebuilt region resets the watches and cursors from before the rebuild', () => {
