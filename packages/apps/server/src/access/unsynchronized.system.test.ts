@@ -56,7 +56,8 @@ test('every port refuses conditions and reads that find nothing with a status to
   expect(await send(`${consul}/v1/kv/absent?stale`)).toEqual([404, '']);
   expect(await send(`${consul}/v1/kv/blind`, put)).toEqual([200, 'true']);
 
-  const call = (method: string, request: object) => etcd.call(method, request, { token: bootstrapToken });
+  const call = (method: 'Put' | 'Range' | 'Txn', request: object) =>
+    etcd.call(method, request, { token: bootstrapToken });
   const [key, unavailable] = [
     base64('absent'),
     { code: 14, message: expect.stringContaining('declare-first') as unknown },
@@ -65,7 +66,7 @@ test('every port refuses conditions and reads that find nothing with a status to
   const create = { compare: [{ key, target: 'CREATE', create_revision: '0' }], success: [{ request_put: { key } }] };
   expect(await call('Txn', create)).toMatchObject(unavailable);
   expect(await call('Range', { key, serializable: true })).toMatchObject({ code: 0 });
-  for (const method of ['Put', 'Range'])
+  for (const method of ['Put', 'Range'] as const)
     expect(await call(method, { key: base64('blind') })).toMatchObject({ code: 0 });
 });
 
