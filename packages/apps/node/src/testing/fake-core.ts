@@ -76,6 +76,7 @@ export class FakeCore implements NodeCoreLike {
     olderDisks: () => ({ awaitedByCopy: [], recoveringFrom: [], setBackAtMs: null, isBehind: false }),
     isRemoved: false,
     isRegionRemoved: false,
+    isSynchronized: true,
     awaitsOtherRegions: false,
     hasGlobalConditions: false,
     clusterVersion: currentRelease,

@@ -53,7 +53,7 @@ function hasCaughtUpSinceStart(replica: LinkedReplica): boolean {
   const awaitsSilent = nodeContext.now.monoMs - (clearedAtMs ?? Infinity) < silentRegionsMs;
   return activeRegions(replica)
     .filter((region) => awaitsSilent || links.heartbeats.isUp(region))
-    .every((region) => links.restarts.isConfirmedBy(region) && links.hasCaughtUpWith(region));
+    .every((region) => links.restarts.isConfirmedBy(region) && links.catchUp.hasReached(region));
 }
 
 /** The links close for some seconds when the region starts its new log, so it must have recovered from one region at least. */

@@ -64,6 +64,8 @@ export interface BeatItems {
   readonly arriving?: readonly ReplicaId[] | undefined;
   readonly restarts?: Restarts | undefined;
   readonly verdicts?: RestartVerdicts | undefined;
+  /** False while the sender's region has started empty, and may lack the cluster's data. */
+  readonly isSynchronized?: boolean | undefined;
   /** Only partition 0 has this item and all that follow. */
   readonly nodes?: RegionDirectoryEntry['nodes'] | undefined;
   readonly regions?: readonly ReportedRegion[] | undefined;
@@ -143,6 +145,7 @@ export const beatItemTags: Tags<BeatItems> = {
   payloads: [40, uint32],
   restarts: [60, restartsLayout],
   verdicts: [61, record<RestartVerdicts>({ confirmed: list(replica), forked: list(replica) })],
+  isSynchronized: [70, bool],
 };
 
 export const beatFields: Fields<Beat> = {
