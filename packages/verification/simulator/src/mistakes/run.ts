@@ -1,8 +1,9 @@
 import { randomChance, randomInt, randomPick, utf8Encode } from '@skerry/base';
-import type { WriteOperation } from '@skerry/replica';
+import { SkerryError } from '@skerry/client';
 import type { Machine } from '@skerry/testing/internal';
 import { Requests } from '../clients/requests.ts';
 import { backupOf, checksRestarts, loseDisks, recordsOf, type Disks } from '../faults/lost-disks.ts';
+import { Fleet } from '../fleet/fleet.ts';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
 import type { RunViolation } from '../violation.ts';
@@ -209,13 +210,27 @@ export class MistakesRun implements Workload {
 
   /** What an application does at its start: it reads a setting, and creates it if it is absent. */
   async #createDefault(): Promise<void> {
-    const world = this.#victim;
-    const read = await this.#requests.read({ world }, { kind: 'get', key: settingKey, consistent: true });
-    if (read?.answer.kind === 'error') this.#run.system.sometimes.saw('empty region refused to guess');
-    else if (read?.answer.kind !== 'key' || read.answer.value === null)
-      this.#checker.fail(`a consistent read in the empty region reports ${settingKey} as absent`);
-    const swap: WriteOperation = { kind: 'swap', key: settingKey, oldValue: null, newValue: utf8Encode('default') };
-    await this.#requests.write({ world }, settingKey, swap);
+    const { system, random } = this.#run;
+    const fleet = new Fleet(system);
+    try {
+      const { db } = await fleet.connect(this.#victim, random, { failover: false });
+      const options = { timeoutMs: 1_000 };
+      const calls = [
+        db.get(settingKey, options),
+        db.swap(settingKey, 'default', null, { ...options, scope: 'region' }),
+      ];
+      const [read] = await Promise.allSettled(calls);
+      if (read?.status === 'fulfilled' && read.value.value === null)
+        this.#checker.fail(`a consistent read in the empty region reports ${settingKey} as absent`);
+      if (
+        read?.status === 'rejected' &&
+        read.reason instanceof SkerryError &&
+        read.reason.message.includes('declare-first')
+      )
+        system.sometimes.saw('empty region refused to guess');
+    } finally {
+      fleet.close();
+    }
   }
 
   #cut(indexes: readonly number[]): () => void {

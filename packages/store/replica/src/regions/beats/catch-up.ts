@@ -42,9 +42,7 @@ export class CatchUp {
       nodeContext.regionVersions.of(region)?.roster?.regions.every(isKnown) === true;
     return (
       others.length > 0 &&
-      others.every(
-        (region) => this.#heartbeats.isUp(region) && this.hasReached(region) && namesOnlyKnown(region),
-      )
+      others.every((region) => this.#heartbeats.isUp(region) && this.hasReached(region) && namesOnlyKnown(region))
     );
   }
 

@@ -123,6 +123,8 @@ describe("the list of writer IDs in a partition's state header", () => {
       world.stopRegion('r1');
       world.startRegion('r1');
       world.awaitLeaders();
+      // A write before r2 has confirmed the restart would take a new writer ID.
+      world.run(1_000);
       return {
         count: writers(world, 'r1') + writers(world, 'r2'),
         bytes: encodeHeader(stateOf(world.world('r2')).header).length,

@@ -138,6 +138,7 @@ describe('a region that is started with --restored', () => {
     world.stopRegion('r1');
     world.startRegion('r1');
     world.awaitLeaders();
+    world.run(5_000);
     expect(world.ask('r1', set('k', 'x', false))).toMatchObject({ receipt: 'r1:0:00000000004d-1' });
     expect(header(world, 'r1').origin).toBe(origin);
   });

@@ -17,6 +17,7 @@ it('a site that restarts offline takes writes of every type on each day of a yea
   const { origin, voters } = header(world, 'r1');
   const before = writersOf(world, 'r1');
   connectOnly(world);
+  world.stopRegion('r2');
   for (let day = 1; day <= 365; day++) {
     world.stopRegion('r1');
     for (const region of world.regions) world.world(region).setClock('n1', day * dayMs);
@@ -46,6 +47,7 @@ it('a site that restarts offline takes writes of every type on each day of a yea
     );
   }
   expect(writersOf(world, 'r1')).toBeLessThanOrEqual(before + 365 + 1);
+  world.startRegion('r2');
   world.heal();
   world.until(() => header(world, 'r1').restarts?.unconfirmed.length === 0, 20_000, 'the confirmation');
   settle(world);

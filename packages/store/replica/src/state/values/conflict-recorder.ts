@@ -110,7 +110,10 @@ export class ConflictRecorder {
     if (loser.type !== 'register' || loser.value !== null || !isAtLeast(clusterVersion, 9)) return false;
     const winner = partOf(value, 'register');
     if (winner?.value === null && equalStamps(winner.stamp, loser.stamp)) return true;
-    return [loser, winner].some((part) => part !== null && isBlindTombstone(part) && origins.has(logOfWriter(this.#parts.header, part.dot.replica)));
+    return [loser, winner].some(
+      (part) =>
+        part !== null && isBlindTombstone(part) && origins.has(logOfWriter(this.#parts.header, part.dot.replica)),
+    );
   }
 
   /** The dot of a single write identifies its region. For other values, only the region of the incoming write is known. */
