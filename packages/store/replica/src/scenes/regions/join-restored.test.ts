@@ -134,11 +134,11 @@ describe('a region that is started with --restored', () => {
     const world = started(2);
     backUp(world, 77)();
     const { origin } = header(world, 'r1');
-    world.run(500);
+    healed(world);
     world.stopRegion('r1');
     world.startRegion('r1');
-    world.awaitLeaders();
-    world.run(5_000);
+    // Until r2 has confirmed the restart, a write would take a further ID.
+    world.run(2_000);
     expect(world.ask('r1', set('k', 'x', false))).toMatchObject({ receipt: 'r1:0:00000000004d-1' });
     expect(header(world, 'r1').origin).toBe(origin);
   });

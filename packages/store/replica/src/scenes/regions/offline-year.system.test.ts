@@ -22,6 +22,10 @@ it('a site that restarts offline takes writes of every type on each day of a yea
     world.stopRegion('r1');
     for (const region of world.regions) world.world(region).setClock('n1', day * dayMs);
     world.startRegion('r1');
+    // After a day of downtime, the new leader listens for the clocks of other regions for three seconds.
+    world.until(() => r1.leader(0) !== null);
+    world.run(20);
+    r1.skip(3_000);
     write(
       world,
       'r1',
@@ -63,6 +67,7 @@ it('a site that restarts offline takes writes of every type on each day of a yea
     { operations: 365 },
   ]);
   expect(header(world, 'r1')).toMatchObject({ origin, voters });
+  world.until(() => header(world, 'r2').regions.get(regionId('r1'))?.report !== null);
   expect(header(world, 'r2').regions.get(regionId('r1'))?.report?.origin).toBe(origin);
   write(world, 'r1', { kind: 'leaseKeepAlive', lease: 'l', key: 'lock' });
   expect(r1.core('n1').replicasForTests[0]?.state.read('lock')?.lease).toBe('l');
