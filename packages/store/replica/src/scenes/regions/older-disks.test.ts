@@ -188,6 +188,11 @@ describe('I40: a region that starts from older disks without a flag', () => {
     restore();
     for (let i = 0; i < 3; i++) write(world, 'r1', set(keyIn(0, 'x'), '1'), set(keyIn(1, 'x'), '1'));
     world.run(5_000);
+    // The links return long before r1 can fetch the renewal.
+    world.passes = (_, to, { kind }) => to !== 'r1' || kind !== 'digests';
+    world.heal();
+    world.run(12_000);
+    world.passes = () => true;
     recover(world);
     expectEverywhere(world, { session: '1' });
   });
