@@ -44,7 +44,9 @@ export class MistakesRun implements Workload {
   }
 
   async play(): Promise<void> {
-    const { system } = this.#run;
+    const { system, faults } = this.#run;
+    // A new cluster reaches the cluster version 0.9 only while no region is evicted.
+    const resume = faults.suspend();
     const setting = { kind: 'set', key: settingKey, value: utf8Encode('real'), consistent: true } as const;
     const isEverywhere = (): boolean =>
       system.worlds.every(
@@ -52,6 +54,7 @@ export class MistakesRun implements Workload {
       );
     while ((await this.#requests.write({ world: this.#victim }, settingKey, setting)).kind !== 'answer');
     await this.#await('the first write to replicate', isEverywhere);
+    resume();
     for (const world of system.worlds) void this.#keepWriting(world);
     await sleep(system, 2_000);
     for (const mistake of this.#plan.mistakes) await this.#make(mistake);

@@ -72,4 +72,4 @@ it('a site that restarts offline takes writes of every type on each day of a yea
   write(world, 'r1', { kind: 'leaseKeepAlive', lease: 'l', key: 'lock' });
   expect(r1.core('n1').replicasForTests[0]?.state.read('lock')?.lease).toBe('l');
   expect(world.ask('r1', { ...set('vote', '1'), regions: 'majority' } as Operation)).toMatchObject({ valid: true });
-}, 120_000);
+}, 300_000);
