@@ -173,8 +173,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/crdt/src/types/bounded/bounded-counter.ts',
-        find: 'if (writer.holdsShare !== true) next',
-        replace: 'if (writer.holdsShare !== true || left >= 0n) next',
+        find: 'if (writer.holdsShare !== true &&',
+        replace: 'if ((writer.holdsShare !== true || left >= 0n) &&',
       },
     ],
     caughtBy: test(

@@ -68,7 +68,7 @@ export function testOlderDisks(link: LinkKind): void {
       first.start();
       await cluster.region(0).ready();
       expect(await run(first, 'status')).toContain('started from a copied data directory');
-      expect((await skerry(first.clientUrl, ['bounded', 'take', 'stock', '1'])).code).not.toBe(0);
+      expect(await run(first, 'bounded', 'take', 'stock', '1')).toMatch(/^refused[^]*withholds its share/);
       await first.stop();
       second.start();
       await cluster.region(1).ready();
@@ -78,6 +78,12 @@ export function testOlderDisks(link: LinkKind): void {
       expect(await run(first, 'counter', 'get', 'count')).toBe('204');
       expect(await run(first, 'bounded', 'get', 'stock', '-o', 'json')).toContain('"total":"6"');
       expect(`${first.log}${second.log}`).not.toMatch(/another region|second region named/);
+      expect(first.log).toContain('Region region-1 started from older disks');
+
+      await first.stop();
+      removeTestDirectory(first.dataFolder);
+      first.start({ args: ['--bootstrap', first.name] });
+      await expect.poll(() => run(first, 'status'), eventually).toContain('It has lost its shares of bounded counters');
     },
     120_000,
   );

@@ -107,4 +107,4 @@ export type { ClockStatus } from './status/core-status.ts';
 export type { HistoryConflict } from './node/records/history-conflict.ts';
 export { storedOutdatedBy } from './node/records/outdated.ts';
 export type { Retained, RetentionKind, SpaceStatus } from './status/space-status.ts';
-export type { OlderDisksStatus } from './status/older-disks.ts';
+export { olderDisksShownMs, type OlderDisksStatus } from './status/older-disks.ts';

@@ -400,9 +400,8 @@ export class NodeCore {
       case 'rememberedBy':
         return this.#voters.rejoin(message.region);
       case 'lastDotsAsk':
-        return this.#issuedDots.onRequest(from, message.writer);
       case 'lastDots':
-        return this.#issuedDots.onResponse(from, message.sequences);
+        return this.#issuedDots.receive(from, message);
       case 'doubts':
         return this.#host.regionState.doubts.receive(from, message);
       case 'slowDisk':

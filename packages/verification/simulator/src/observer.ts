@@ -1,4 +1,5 @@
 import { assertPresent, ByteReader, crc32, hashText, utf8Decode } from '@skerry/base';
+import { placementHashOf } from '@skerry/protocol';
 import {
   ClampChecker,
   LeaderChecker,
@@ -428,7 +429,7 @@ function ownPart({ records }: GenerationHash, partition: number, modulus: number
   const own = emptyGeneration();
   for (const [name, hash] of records) {
     const key = /^(?:k|[qEX]\/[^/]+)\/(.*)$/s.exec(name)?.[1];
-    if (key === undefined ? name !== 'm' : hashText(key) % modulus === partition) put(own, name, hash);
+    if (key === undefined ? name !== 'm' : placementHashOf(key) % modulus === partition) put(own, name, hash);
   }
   return own;
 }

@@ -163,7 +163,7 @@ describe('status', () => {
     }));
     const partitions = [{ ...partition(true), voters: ['region-1-1'] }];
     const run = await statusWith(await admin({ partitions, regions, connectedPeers: [], cut: [], cutRegions: [] }));
-    expect(run.errors()).toContain('2 of 2 regions are up, linked directly and not lagging.');
+    expect(run.errors()).toContain('2 of 2 regions are up, reachable without a relay and not lagging.');
   });
 
   test('stops waiting for a silent node after --timeout, and exits with 3', async () => {

@@ -1,7 +1,7 @@
 import { newToken } from '@skerry/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { GrpcClient } from '../../../../store/etcd/src/testing/grpc-client.ts';
-import { base64 } from '../../../../store/etcd/src/testing/reflection.ts';
+import { base64, type Plain } from '../../../../store/etcd/src/testing/reflection.ts';
 import { freePorts } from '../../../../../test/support/ports.ts';
 import { bootstrapToken, SecureRegion } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';
@@ -56,7 +56,7 @@ test('every port refuses conditions and reads that find nothing with a status to
   expect(await send(`${consul}/v1/kv/absent?stale`)).toEqual([404, '']);
   expect(await send(`${consul}/v1/kv/blind`, put)).toEqual([200, 'true']);
 
-  const call = (method: 'Put' | 'Range' | 'Txn', request: object) =>
+  const call = (method: 'Put' | 'Range' | 'Txn', request: Plain) =>
     etcd.call(method, request, { token: bootstrapToken });
   const [key, unavailable] = [
     base64('absent'),

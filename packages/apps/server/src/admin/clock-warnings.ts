@@ -89,8 +89,8 @@ export function regionClockWarnings(
     {
       id: 'region clocks',
       title: 'The clocks of regions differ',
-      what: `${differences} A region that two others do not correct hides keys and sets deadlines by its own clock.`,
-      todo: `Correct the ${culprit}. Hidden keys then return, unless they were written there: see docs/operations.md#skerryregionclock.`,
+      what: `${differences} Unless it reaches two other regions, a region checks and sets deadlines by its own clock, and can hide keys early.`,
+      todo: `Correct the ${culprit}. Hidden keys then return, but the deadlines that the region has set meanwhile stay wrong: see docs/operations.md#skerryregionclock.`,
     },
   ];
 }

@@ -1,10 +1,7 @@
 import type { Warning } from '@skerry/node';
-import type { OlderDisksStatus } from '@skerry/replica';
+import { olderDisksShownMs, type OlderDisksStatus } from '@skerry/replica';
 
-/** The recovery takes seconds, so an operator would otherwise never see that it was needed. */
-const shownForMs = 3_600_000;
-
-/** Describes a start of the region from older disks, for the log, `skerry status` and the console. */
+/** Describes a start of the region from older or empty disks, for the log, `skerry status` and the console. */
 export function olderDisksWarnings(region: string, status: OlderDisksStatus, nowMs: number): Warning[] {
   const { awaitedByCopy, recoveringFrom, setBackAtMs } = status;
   const id = `older disks ${region}`;
@@ -19,7 +16,13 @@ export function olderDisksWarnings(region: string, status: OlderDisksStatus, now
     const what = `Region ${region} started from a copied data directory. It takes nothing from bounded counters until ${awaitedByCopy.join(', ')} can confirm that the copy is current.`;
     return [{ id, title: `Region ${region} started from a copy`, what, todo: wait(awaitedByCopy) }];
   }
-  if (setBackAtMs === null || Math.abs(nowMs - setBackAtMs) > shownForMs) return [];
+  if (status.hasForfeitedShares) {
+    const what = `Region ${region} started empty. It has lost its shares of bounded counters, because it cannot know how much of them it had sold.`;
+    const todo =
+      'Add the unsold amounts again: see docs/data-types.md#bounded-counters. This notice ends after an hour.';
+    return [{ id, title: `Region ${region} has lost its shares`, what, todo }];
+  }
+  if (setBackAtMs === null || Math.abs(nowMs - setBackAtMs) > olderDisksShownMs) return [];
   const what = `${title}, and has recovered the later writes that had reached other regions.`;
   const todo = 'Any others are lost: see docs/lost-disks.md#start-from-older-disks. This notice ends after an hour.';
   return [{ id, title, what, todo }];

@@ -7,7 +7,11 @@ import type { StatusPolls } from './status-polls.ts';
 const everyMs = 1_000;
 
 /** `replica` is null until the node has started. */
-export function statusSnapshotOf(status: StatusSnapshot['status'], core: NodeCoreLike | null): StatusSnapshot {
+export function statusSnapshotOf(
+  status: StatusSnapshot['status'],
+  core: NodeCoreLike | null,
+  region: string,
+): StatusSnapshot {
   const metrics = core?.status.metrics() ?? {};
   const conflictsDropped = metrics['conflicts_dropped_total'] ?? 0;
   // The age of the oldest write would include the pauses of this process, and fall to 0 between two slow syncs.
@@ -27,7 +31,7 @@ export function statusSnapshotOf(status: StatusSnapshot['status'], core: NodeCor
     catchUps,
     differingPeers: core?.status.differingPeers ?? [],
     restoreAwaits: core?.status.restoreAwaits ?? [],
-    olderDisks: core === null ? [] : olderDisksWarnings(status.region, core.status.olderDisks(), Date.now()),
+    olderDisks: core === null ? [] : olderDisksWarnings(region, core.status.olderDisks(), Date.now()),
   };
 }
 

@@ -256,7 +256,7 @@ export class NodeServer {
     const { config, storage, log, certificates, makeLink } = this.#parts;
     this.#bootstrapCheck?.stop();
     this.#isJoining = onCaughtUp !== null;
-    const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#node.core);
+    const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#node.core, config.region);
     logStatusChanges({ ...snapshot(), restoreAwaits: [], olderDisks: [] }, snapshot, { log, polls: this.#polls });
     const loop = this.#node.attach(core, {
       send: (to, messages) => this.#mesh?.send(to, messages),

@@ -1,5 +1,6 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { rankOf, writerIdForRank } from '../state/splits/slice.ts';
+import type { Notice } from '../messages/notice.ts';
 import type { NodeContext } from '../node/node-context.ts';
 import type { OfflineContext } from './offline-context.ts';
 
@@ -83,13 +84,12 @@ export class IssuedDots {
       this.#nodeContext.send(node, { kind: 'lastDotsAsk', writer: restored.writer });
   }
 
-  onRequest(from: NodeId, writer: ReplicaId): void {
-    this.#nodeContext.send(from, { kind: 'lastDots', sequences: this.#lastDotsOf(writer) });
-  }
-
-  onResponse(from: NodeId, lastDots: ReadonlyMap<number, number>): void {
+  receive(from: NodeId, notice: Extract<Notice, { kind: 'lastDotsAsk' | 'lastDots' }>): void {
+    if (notice.kind === 'lastDotsAsk')
+      return this.#nodeContext.send(from, { kind: 'lastDots', sequences: this.#lastDotsOf(notice.writer) });
     if (this.#isKnown) return;
-    for (const [slice, sequence] of lastDots) this.#reported.set(slice, Math.max(sequence, this.lastReportedIn(slice)));
+    for (const [slice, sequence] of notice.sequences)
+      this.#reported.set(slice, Math.max(sequence, this.lastReportedIn(slice)));
     this.#heard.add(from);
     this.tick();
   }

@@ -124,22 +124,13 @@ export class RegionLinks {
     this.#logSender = new LogSender(replica, send);
     this.announcements = new Announcements(replica, send);
     this.beats = new Beats(replica, {
-      items: () => ({
-        announcement: this.announcements.own(),
-        retired: this.#retirement.report(),
-        arriving: this.logReceiver.arrivingLogs(),
-        restarts: replica.state.header.restarts,
-        verdicts: this.restarts.verdicts(),
-        isSynchronized: replica.nodeContext.isSynchronized,
-        removals: replica.id === 0 ? replica.state.header.removals : undefined,
-        removedLives: replica.state.header.removedLives,
-      }),
+      items: () => this.#beatItems(),
       streamCount: (to) => this.#logSender.streamCount(to),
     });
     this.reports = new ReportCollector(replica);
-    const { heartbeats, logReceiver, beats } = this;
-    this.fullRegion = new FullRegion(replica, { heartbeats, logReceiver, antiEntropy: this.antiEntropy });
-    this.unreported = new UnreportedState(replica, { heartbeats, logReceiver, antiEntropy: this.antiEntropy });
+    const { heartbeats, logReceiver, beats, antiEntropy } = this;
+    this.fullRegion = new FullRegion(replica, { heartbeats, logReceiver, antiEntropy });
+    this.unreported = new UnreportedState(replica, { heartbeats, logReceiver, antiEntropy });
     this.#retirement = new LogRetirement(replica, { heartbeats, logReceiver, copies: beats.copies });
     this.#removed = new RemovedRegions(replica, (region) => {
       this.#settledDirectories.delete(region);
@@ -150,7 +141,6 @@ export class RegionLinks {
     this.outbound = new Outbound(replica, { heartbeats: this.heartbeats, beats: this.beats });
     this.#lostLogs = new LostLogs(replica, heartbeats, logReceiver);
     this.#returning = new ReturningRegions(replica, send);
-    const { antiEntropy } = this;
     this.restarts = new RestartChecks(replica, {
       copies: beats.copies,
       logReceiver,
@@ -159,6 +149,20 @@ export class RegionLinks {
     });
     this.#publisher = new LogPublisher(replica, () => this.#returning.markLogSent());
     this.#earlierIncarnations = new EarlierIncarnations(replica);
+  }
+
+  #beatItems(): BeatItems {
+    const replica = this.#replica;
+    return {
+      announcement: this.announcements.own(),
+      retired: this.#retirement.report(),
+      arriving: this.logReceiver.arrivingLogs(),
+      restarts: replica.state.header.restarts,
+      verdicts: this.restarts.verdicts(),
+      isSynchronized: replica.nodeContext.isSynchronized,
+      removals: replica.id === 0 ? replica.state.header.removals : undefined,
+      removedLives: replica.state.header.removedLives,
+    };
   }
 
   onElected(): void {

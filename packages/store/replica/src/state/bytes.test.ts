@@ -380,6 +380,10 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   retireLogs: [{ kind: 'retireLogs', logs: [{ origin: replicaId(21), region: r2, applied: 300, offered: 0 }] }],
   nextLog: [{ kind: 'nextLog', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
   nextLogKeepingLeases: [{ kind: 'nextLogKeepingLeases', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
+  restarted: [{ kind: 'restarted', restart: replicaId(22), isCopy: true }],
+  restartsConfirmed: [{ kind: 'restartsConfirmed', restart: replicaId(22), isByAll: true }],
+  forked: [{ kind: 'forked', ended: replicaId(21), at: stamp(7) }],
+  forkMerged: [{ kind: 'forkMerged', region: r2, index: 300 }],
   exactDelete: [
     {
       kind: 'exactDelete',

@@ -55,11 +55,12 @@ interface CoreStatusParts extends RequestRouterParts {
 export class CoreStatus {
   readonly #nodeContext: NodeContext;
   readonly #parts: CoreStatusParts;
-  readonly #olderDisks: OlderDisksReport = new OlderDisksReport();
+  readonly #olderDisks: OlderDisksReport;
 
   constructor(nodeContext: NodeContext, parts: CoreStatusParts) {
     this.#nodeContext = nodeContext;
     this.#parts = parts;
+    this.#olderDisks = new OlderDisksReport(nodeContext.now.monoMs);
   }
 
   /** The positions that this node has applied, for its clients' session tokens. */

@@ -1,9 +1,13 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkedReplica } from '../regions/region-links.ts';
+import { areRelated } from '../state/regions/restart-record.ts';
 import { regionsToRecoverFrom } from '../state/regions/restarts.ts';
 
 /** After its start, a node waits this long for regions that it has not heard. An offline region must become ready too. */
 const silentRegionsMs = 10_000;
+
+/** A recovery takes seconds, so an operator would otherwise never see that it was needed. */
+export const olderDisksShownMs = 3_600_000;
 
 /** What a node knows about a start of its region from older disks. */
 export interface OlderDisksStatus {
@@ -13,6 +17,8 @@ export interface OlderDisksStatus {
   readonly recoveringFrom: readonly RegionId[];
   /** The wall time at which the region last learned that it had lost writes, or null. */
   readonly setBackAtMs: number | null;
+  /** True for an hour after this node has started empty in a rebuilt region, if the cluster uses bounded counters. */
+  readonly hasForfeitedShares: boolean;
   /** True while the region may show what a reachable region knows to be deleted or replaced, because of its last start. */
   readonly isBehind: boolean;
 }
@@ -20,6 +26,11 @@ export interface OlderDisksStatus {
 export class OlderDisksReport {
   /** A region that falls behind later merely lags, as after any outage. */
   #hasCaughtUp = false;
+  readonly #startMs: number;
+
+  constructor(startMs: number) {
+    this.#startMs = startMs;
+  }
 
   statusOf(hosted: readonly LinkedReplica[]): OlderDisksStatus {
     const headers = hosted.map(({ state }) => state.header);
@@ -29,9 +40,19 @@ export class OlderDisksReport {
       awaitedByCopy: namesOf(hosted.filter(({ state }) => state.header.restarts?.isCopy).flatMap(unconfirmingRegions)),
       recoveringFrom: namesOf(headers.flatMap(regionsToRecoverFrom)),
       setBackAtMs: setBackTimes.length === 0 ? null : Math.max(...setBackTimes),
+      hasForfeitedShares: hosted.some((replica) => hasForfeitedShares(replica, this.#startMs)),
       isBehind: !this.#hasCaughtUp || hosted.some(isRecovering),
     };
   }
+}
+
+function hasForfeitedShares({ state, regionState, nodeContext }: LinkedReplica, startMs: number): boolean {
+  const { origin, origins, features } = state.header;
+  const { options, now } = nodeContext;
+  if (!regionState.doubts.isNewDisk || options.bootstrap === null || now.monoMs - startMs > olderDisksShownMs)
+    return false;
+  const isRebuilt = [...origins].some(([log, { region }]) => region === options.region && !areRelated(log, origin));
+  return isRebuilt && features.has('boundedCounter');
 }
 
 function namesOf(regions: readonly RegionId[]): RegionId[] {

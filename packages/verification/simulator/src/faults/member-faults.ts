@@ -45,6 +45,9 @@ export class MemberFaults {
 
   /** Copies the disk of `machine`. After `ageMs` or more, the node returns with that copy, and is then rebuilt. */
   setBack(machine: Machine, ageMs: number, later: Later): void {
+    const { splits, replication } = this.#world.plan;
+    // Before the rebuild, a split could make the node one of a new partition's two replicas.
+    if (splits !== undefined && (replication || 3) < 3) return;
     this.#whenQuiet(machine, later, () => {
       const { incarnation } = machine;
       const copy = recordsOf(machine);

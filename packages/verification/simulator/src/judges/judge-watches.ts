@@ -1,4 +1,4 @@
-import { hashText } from '@skerry/base';
+import { placementHashOf } from '@skerry/protocol';
 import type { WatchEvent } from '@skerry/replica';
 import { startWallMs } from '@skerry/testing/internal';
 import { textOf } from '../clients/caller.ts';
@@ -49,7 +49,7 @@ function differences({ from, to, events }: Delivery, history: ReadonlyMap<string
   const received = byKey(events);
   return [...new Set([...history.keys(), ...received.keys()])].flatMap((key) => {
     // Use the key's final partition. After a split, the new partition continues the log indices of its parent.
-    const partition = hashText(key) % ends.length;
+    const partition = placementHashOf(key) % ends.length;
     const [start, end] = [starts[partition] ?? 0, ends[partition] ?? 0];
     const between = (history.get(key) ?? []).filter(({ index }) => index > start && index <= end);
     const wanted = from === null ? between.slice(-1).filter(({ isDeleted }) => !isDeleted) : between;

@@ -1,4 +1,4 @@
-import { assertPresent, randomInt, randomPick } from '@skerry/base';
+import { assertPresent, randomChance, randomInt, randomPick } from '@skerry/base';
 import { defaultTiming } from '@skerry/replica';
 import { asNewCluster } from '../framework/needs.ts';
 import type { Drawing, Option } from '../framework/option.ts';
@@ -70,8 +70,8 @@ function draw({ nodeCount, others }: Plan, { random }: Drawing): MistakesPlan {
   const mistake = (): Mistake => ({
     kind: randomPick(random, [...kinds, 'snapshot', 'snapshot']),
     lostMs: randomInt(random, 0, 2_000),
-    cutBefore: someOf(random, indexes, 0.25),
-    cutAfter: someOf(random, indexes, 0.6),
+    cutBefore: indexes.filter(() => randomChance(random, 0.25)),
+    cutAfter: indexes.filter(() => randomChance(random, 0.6)),
     afterMs: randomInt(random, 500, 5_000),
     direction: randomPick(random, [1, 1, -1]),
   });

@@ -45,6 +45,10 @@ async function explainRefusal(
   { view, region: own }: ViewResult,
 ): Promise<void> {
   if (view?.type !== 'boundedCounter' || view.total < amount) return;
+  if (view.regions.some(({ region, left }) => region === own && left >= amount))
+    return terminal.err(
+      'This region withholds its share, because it has started from a copy or from older disks. Run skerry status for the next step\n',
+    );
   // The refusal stands even if the states of the regions are unknown.
   const known = await db.regions({ signal: terminal.interrupted, timeoutMs: regionsTimeoutMs }).catch(() => null);
   const shares = view.regions.flatMap(({ region, left }) => {

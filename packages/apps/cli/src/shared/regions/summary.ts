@@ -44,7 +44,7 @@ export function regionSummary(regions: readonly RegionStatus[], voters: readonly
   const voting =
     voters === null ? [] : [`${voters.length} voting: ${isEveryVoter ? 'all' : voters.join(', ') || 'none yet'}`];
   return [
-    lines.length === 0 ? `${heading}, linked directly and not lagging.` : `${heading}.`,
+    lines.length === 0 ? `${heading}, reachable without a relay and not lagging.` : `${heading}.`,
     ...[...lines, ...voting].map((line) => `  ${line}`),
     '',
   ].join('\n');

@@ -71,5 +71,8 @@ it('a site that restarts offline takes writes of every type on each day of a yea
   expect(header(world, 'r2').regions.get(regionId('r1'))?.report?.origin).toBe(origin);
   write(world, 'r1', { kind: 'leaseKeepAlive', lease: 'l', key: 'lock' });
   expect(r1.core('n1').replicasForTests[0]?.state.read('lock')?.lease).toBe('l');
-  expect(world.ask('r1', { ...set('vote', '1'), regions: 'majority' } as Operation)).toMatchObject({ valid: true });
+  expect(world.ask('r1', set('vote', '1'), { regions: 'majority', timeoutMs: 500 })).toMatchObject({
+    valid: true,
+    replicatedTo: ['r1', 'r2'],
+  });
 }, 300_000);

@@ -1,6 +1,7 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { isTombstone, valueStamp, type Dot, mergesByContent } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
+import { isAtLeast } from '../upgrades/cluster-version.ts';
 import { safeEvictionFeature } from '../upgrades/features.ts';
 import { applyByLegacyRule, usesLegacyMerge } from '../legacy/merge-rule.ts';
 import type { MachineParts } from '../machine-parts.ts';
@@ -167,7 +168,22 @@ export class Arrivals {
     if (written.marker !== undefined) return header.context.has(written.marker);
     const current = values.read(written.key)?.value ?? null;
     if (isLate && written.deleted && (current === null || isTombstone(current))) return true;
+    if (isLate && current === null && this.#holdsLaterWrite(written)) return true;
     return isAtLeastAsNew(current === null ? header.collected : valueStamp(current), written);
+  }
+
+  /**
+   * Anti-entropy can skip a write and its delete without fetching a tombstone, if the other region writes the key again meanwhile.
+   * That later write then waits here, possibly for a transaction that in turn waits for the skipped one.
+   */
+  #holdsLaterWrite(written: TxnWrite): boolean {
+    if (!isAtLeast(this.#parts.header.clusterVersion, 9)) return false;
+    return [...this.#logs.keys()].some((origin) => {
+      const sequence = this.#queuesByKey.get(queueNameOf(origin, written.key))?.at(-1);
+      const bytes = sequence === undefined ? undefined : this.#parts.store.get(this.#storageKey({ origin, sequence }));
+      const effects = bytes === undefined ? [] : decodeRegionEntry(bytes.slice()).effects;
+      return effects.some(({ key, op }) => key === written.key && isAtLeastAsNew(op.stamp, written));
+    });
   }
 
   /** Applies this partition's part of a transaction whose parts have all arrived. */
