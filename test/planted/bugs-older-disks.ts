@@ -15,7 +15,7 @@ export const olderDiskBugs: readonly PlantedBug[] = [
         replace: 'lastWriterOf(header)',
       },
     ],
-    caughtBy: plan('mistakes'),
+    caughtBy: plan('mistakes-89620385'),
   },
   {
     name: 'one-region-confirms-restart',

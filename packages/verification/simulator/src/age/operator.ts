@@ -8,6 +8,7 @@ import type { IdleStep } from './plan.ts';
 import { askForSplits } from '../splits.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
+import { replicasIn } from './replicas.ts';
 import type { Timeline } from './timeline.ts';
 
 /** The record in which a node keeps the idle time of its partitions; see the replica's `store/keys.ts`. */
@@ -29,7 +30,11 @@ export class Operator {
 
   /** Waits until all nodes of all regions agree. */
   settle(): Promise<void> {
-    return this.#timeline.until('liveness', () => unsettled(this.#system, this.#partitionCount));
+    const unconfirmed = (): string | null => {
+      const one = replicasIn(this.#system.worlds).find(({ replica }) => replica.state.header.restarts?.unconfirmed[0]);
+      return one === undefined ? null : `the restart of ${one.name} is not confirmed`;
+    };
+    return this.#timeline.until('liveness', () => unsettled(this.#system, this.#partitionCount) ?? unconfirmed());
   }
 
   startAll(): Promise<void> {
