@@ -15,7 +15,7 @@ export const olderDiskBugs: readonly PlantedBug[] = [
         replace: 'lastWriterOf(header)',
       },
     ],
-    caughtBy: plan('mistakes-89620385'),
+    caughtBy: plan('mistakes-93117413'),
   },
   {
     name: 'one-region-confirms-restart',

@@ -34,8 +34,13 @@ export type Notice =
   /** Sent after a start, with the writer ID of the node's dots. A peer responds with `lastDots`; see `IssuedDots`. */
   | { readonly kind: 'lastDotsAsk'; readonly writer: ReplicaId }
   | { readonly kind: 'lastDots'; readonly sequences: ReadonlyMap<number, number> }
-  /** Sent to a peer that connects, and when it changes; see `DiskDoubts`. */
-  | { readonly kind: 'doubts'; readonly partitions: readonly PartitionId[]; readonly isCopy: boolean }
+  /** Sent to a peer that connects, and when `partitions` changes. `applied` has the sender's index in each partition; see `DiskDoubts`. */
+  | {
+      readonly kind: 'doubts';
+      readonly partitions: readonly PartitionId[];
+      readonly applied: readonly number[];
+      readonly isCopy: boolean;
+    }
   /** Sent while the node's disk is slow, with the duration of a write. See `DiskHealth`. */
   | { readonly kind: 'slowDisk'; readonly syncMs: number }
   /** The space that the sender's disk has left. Sent to a peer that connects, when it changes, and periodically. See `PeerRooms`. */

@@ -81,6 +81,7 @@ const frames = [
   [{ kind: 'standing', standing: 0 }, '0133010f0100'],
   [{ kind: 'lastDotsAsk', writer: 7 }, '0133011006000000000007'],
   [{ kind: 'lastDots', sequences: new Map([[1, 300]]) }, '01330111040101ac02'],
+  [{ kind: 'doubts', partitions: [partition], applied: [5], isCopy: true }, '0133013c06010102010501'],
   [{ kind: 'slowDisk', syncMs: 700 }, '0133011202bc05'],
   [{ kind: 'room', reserveBytes: 700, spareBytes: 2 ** 47 }, '0133011309bc0580808080808020'],
   [{ kind: 'regionClocksAsk', sentMs: 1 }, '0133014b0101'],

@@ -128,7 +128,7 @@ const notices: Alternatives<Notice | TrailingHashes> = {
   standing: [15, { standing: count }],
   lastDotsAsk: [16, { writer: replica }],
   lastDots: [17, { sequences: map(count, count) }],
-  doubts: [60, { partitions: list(partition), isCopy: bool }],
+  doubts: [60, { partitions: list(partition), applied: list(count), isCopy: bool }],
   slowDisk: [18, { syncMs: count }],
   room: [19, { reserveBytes: count, spareBytes: count }],
   receivingFrom: [21, { region }],

@@ -83,7 +83,13 @@ export class DiskDoubts {
   }
 
   peerUp(peer: NodeId): void {
-    this.#nodeContext.send(peer, { kind: 'doubts', partitions: [...this.#doubted.keys()], isCopy: this.#isCopy });
+    const applied = this.#replicas.map(({ state }) => state.header.applied);
+    this.#nodeContext.send(peer, {
+      kind: 'doubts',
+      partitions: [...this.#doubted.keys()],
+      applied,
+      isCopy: this.#isCopy,
+    });
   }
 
   peerDown(peer: NodeId): void {
@@ -100,7 +106,8 @@ export class DiskDoubts {
     for (const [id, known] of this.#doubted) {
       const { leader, raft, state } = this.#replicas[id] as DoubtedReplica;
       if (leader === null || this.isInDoubt(leader, id) || !raft.isCurrent) continue;
-      const index = known ?? raft.status().commit;
+      // The leader's notice can overtake the commit of its restart.
+      const index = known ?? Math.max(raft.status().commit, this.#ofPeers.get(leader)?.applied[id] ?? 0);
       this.#doubted.set(id, index);
       if (state.header.applied >= index && state.header.split.stage !== 'due') this.set(id, false);
     }
