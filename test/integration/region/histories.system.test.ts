@@ -1,11 +1,11 @@
-import { cpSync, readdirSync, renameSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { removeTestDirectory } from '../../support/directories.mjs';
 import type { CommandResult } from '../../support/harness/cli.ts';
 import { skerry } from '../../support/harness/in-process.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { Region } from '../../support/harness/region.ts';
+import { saveDirectory } from '../../support/harness/snapshots.ts';
 import { until } from '../../support/harness/until.ts';
 
 /* Data directories that return from snapshots, with `autoJoin`, which the chart sets, and with access control. */
@@ -38,16 +38,12 @@ async function countKeys(node: RegionNode, prefix: string): Promise<number> {
   return out.split('\n').filter((line) => line.includes(prefix)).length;
 }
 
-/** Copies the directory of a paused process, as a disk snapshot does. */
-function takeSnapshot(node: RegionNode): void {
+/** Returns the function that puts the snapshot back. */
+function takeSnapshot(node: RegionNode): () => void {
   node.pause();
-  cpSync(node.dataFolder, `${node.dataFolder}.snapshot`, { recursive: true });
+  const putBack = saveDirectory(node, 'snapshot');
   node.resume();
-}
-
-function putBack({ dataFolder }: RegionNode): void {
-  removeTestDirectory(dataFolder);
-  renameSync(`${dataFolder}.snapshot`, dataFolder);
+  return putBack;
 }
 
 async function untilNotReady(node: RegionNode, text: string): Promise<void> {
@@ -56,14 +52,12 @@ async function untilNotReady(node: RegionNode, text: string): Promise<void> {
 
 test('snapshots of different moments wait for each other with --restored, and the newest one wins', async () => {
   const [n1, n2, n3] = region.nodes as [RegionNode, RegionNode, RegionNode];
-  for (const node of [n1, n2]) takeSnapshot(node);
+  const snapshots = [n1, n2].map(takeSnapshot);
   await write(n3, 'newest/', 5);
   await region.settled();
   await region.stop();
-  for (const node of [n1, n2]) {
-    putBack(node);
-    node.start({ args: ['--restored'] });
-  }
+  for (const putBack of snapshots) putBack();
+  for (const node of [n1, n2]) node.start({ args: ['--restored'] });
   await untilNotReady(n1, 'waits for n3 in order');
   await until('the log to name n3', () => n1.log.includes('waits for n3 in order'));
   expect((await run(n1, 'status')).err).toContain('waits for n3 in order');
@@ -78,10 +72,10 @@ test('I36: the only node with acknowledged writes stands aside, and the manual b
   const intact = await region.leader();
   const [older, lagging] = region.others(intact) as [RegionNode, RegionNode];
   await lagging.kill();
-  takeSnapshot(older);
+  const putBack = takeSnapshot(older);
   await write(intact, 'lost/', 20);
   await region.stop();
-  putBack(older);
+  putBack();
   for (const node of [older, lagging]) node.start();
   await region.ready();
   await write(older, 'further/', 3);

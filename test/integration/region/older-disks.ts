@@ -1,11 +1,10 @@
-import { cpSync, linkSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { removeTestDirectory } from '../../support/directories.mjs';
 import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import { skerry } from '../../support/harness/in-process.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
+import { saveDirectory } from '../../support/harness/snapshots.ts';
 
 const eventually = { timeout: 30_000, interval: 100 };
 
@@ -13,18 +12,6 @@ const run = async ({ clientUrl }: RegionNode, ...words: string[]): Promise<strin
   const { out, err } = await skerry(clientUrl, words);
   return `${out}${err}`.trim();
 };
-
-/** A node recognizes a copy by the inode of one file, which a snapshot of its disk keeps. */
-function copyDirectory({ dataFolder }: RegionNode, name: string, { isSnapshot }: { isSnapshot: boolean }): () => void {
-  const copy = `${dataFolder}.${name}`;
-  cpSync(dataFolder, copy, { recursive: true });
-  if (isSnapshot) rmSync(join(copy, 'SKERRY'));
-  if (isSnapshot) linkSync(join(dataFolder, 'SKERRY'), join(copy, 'SKERRY'));
-  return () => {
-    removeTestDirectory(dataFolder);
-    renameSync(copy, dataFolder);
-  };
-}
 
 export function testOlderDisks(link: LinkKind): void {
   test.skipIf(link === 'nats' && !hasNatsServer)(
@@ -42,8 +29,8 @@ export function testOlderDisks(link: LinkKind): void {
       await run(first, 'kv', 'set', 'grant', 'yes');
       await cluster.level();
       await first.stop();
-      const restoreSnapshot = copyDirectory(first, 'snapshot', { isSnapshot: true });
-      const restoreCopy = copyDirectory(first, 'copy', { isSnapshot: false });
+      const restoreSnapshot = saveDirectory(first, 'snapshot');
+      const restoreCopy = saveDirectory(first, 'copy');
       first.start();
       await cluster.joined();
       await run(first, 'counter', 'add', 'count', '200');
