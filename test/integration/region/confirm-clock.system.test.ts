@@ -10,7 +10,7 @@ test('a region that starts offline a year later limits its timestamps, until an 
   const regions = [{ region: 'region-2', urls: [`ws://127.0.0.1:${absent.node('x').ports[1]}`] }];
   const region = await TestRegion.start(['a'], { regions });
   onTestFinished(() => region.stop());
-  await region.untilReady('a');
+  await region.readyUnsynchronized();
   const run = (line: string): ReturnType<typeof skerry> => skerry(endpointOf(region, 'a'), line.split(' '));
   const yearsBehind = async (): Promise<number> => {
     const { version } = JSON.parse((await run('set k v -o json')).out) as { version: string };

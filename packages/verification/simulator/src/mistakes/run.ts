@@ -118,7 +118,8 @@ export class MistakesRun implements Workload {
     const { system, faults } = this.#run;
     system.trace.line(`fault ${JSON.stringify(mistake)}`);
     const resume = faults.suspend(this.#victim);
-    await this.#await('the region to be whole', () => faults.isWhole(this.#victim));
+    // A region that has started empty is at the floor until it has met the others.
+    await this.#await('the region to be whole', () => faults.isWhole(this.#victim) && checksRestarts(this.#victim));
     const disks = backupOf(this.#victim);
     const lagging = this.#victimNodes[2];
     const isOfOneNode = mistake.kind === 'nodeSnapshot' || mistake.kind === 'nodeCopy';
