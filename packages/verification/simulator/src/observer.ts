@@ -219,10 +219,10 @@ export class Observer {
 
   /**
    * Resets the checkers after all disks were restored from a backup, because terms, indexes and region-log sequence
-   * numbers will be reused.
+   * numbers will be reused. `liveLogs` may be so new that no saved state has shown them.
    */
-  putBack(disks: ReadonlyMap<Machine, Writes>): void {
-    const logs = [...this.#ownLogs];
+  putBack(disks: ReadonlyMap<Machine, Writes>, liveLogs: readonly number[]): void {
+    const logs = [...this.#ownLogs, ...liveLogs];
     this.#leaders = new LeaderChecker();
     this.#logs = new LogChecker();
     this.#clamps = new ClampChecker({ promises: this.#reservesStamps });

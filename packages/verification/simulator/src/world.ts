@@ -166,12 +166,15 @@ export class World extends Region {
    * Crashes all nodes, and replaces their disks with a backup. Calls that are open in this region never get a response.
    */
   putBack(disks: ReadonlyMap<Machine, readonly StorageRecord[]>, life: Omit<FirstLife, 'committedCount'>): void {
+    const liveLogs = [...disks.keys()].flatMap(
+      ({ core }) => core?.replicasForTests.map(({ state }) => state.header.origin) ?? [],
+    );
     for (const [machine, records] of disks) {
       this.crash(machine, true);
       machine.putBack(records);
     }
     this.firstLife = { ...life, committedCount: this.observer.committed.length };
-    this.observer.putBack(disks);
+    this.observer.putBack(disks, liveLogs);
   }
 
   /** Sends a request with the node's own privileges. The caller later receives the response, a notice that the connection was lost, or nothing. */
