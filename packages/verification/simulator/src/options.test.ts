@@ -15,6 +15,7 @@ const refusals: readonly (readonly [string, readonly string[], string])[] = [
   ['age', allBut('age', 'upgrade'), 'scripted scenario'],
   ['identity', allBut('identity'), 'scripted scenario'],
   ['idle', workloads.filter((name) => name !== 'idle'), 'keep the partitions awake'],
+  ['mistakes', allBut('mistakes', 'evictions'), 'cannot run with'],
   ['front-ends', ['sessions', 'splits', 'placement', 'bank'], 'need a region with one partition'],
   ['survivors', ['users', 'rollouts', 'repositories', 'restarts', 'guards'], 'loses acknowledged writes'],
   ['survivors', ['sessions', 'instances'], 'were lost'],

@@ -24,6 +24,12 @@ export const mistakes: Option = {
   refuses: {
     upgrade: 'a region checks its restarts only from cluster version 0.9',
     placement: 'it sets back the voters of all partitions together',
+    ...Object.fromEntries(
+      ['halts', 'full-disks', 'survivors', 'returns', 'lasting', 'history', 'splits'].map((name) => [
+        name,
+        'it replaces whole disks while that option follows the state on them',
+      ]),
+    ),
   },
   refusesWorkloads: 'their checkers do not know which writes a mistake has lost',
   shape,
