@@ -4,7 +4,7 @@ import { removeTestDirectory } from '../directories.mjs';
 import type { RegionNode } from './node.ts';
 
 /**
- * Saves the data directory of a stopped or paused node, and returns the function that puts it back. A node recognizes a copy by
+ * Saves the data directory of a stopped or paused node, and returns the function that restores it. A node recognizes a copy by
  * the inode of one file, which a snapshot of its disk keeps.
  */
 export function saveDirectory({ dataFolder }: RegionNode, kind: 'snapshot' | 'copy'): () => void {
